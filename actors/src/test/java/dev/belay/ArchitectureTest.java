@@ -20,7 +20,7 @@ class ArchitectureTest {
                     .importPackages("dev.belay");
 
     @Test
-    void valuesKnowOnlyTheJdk() {
+    void modelDependsOnlyOnJdk() {
         classes()
                 .that()
                 .resideInAPackage("dev.belay.model")
@@ -36,7 +36,7 @@ class ArchitectureTest {
     }
 
     @Test
-    void decisionsKnowOnlyValuesAndTheJdk() {
+    void decisionLogicDependsOnlyOnModelAndJdk() {
         classes()
                 .that()
                 .resideInAPackage("dev.belay.decision..")
@@ -53,7 +53,7 @@ class ArchitectureTest {
     }
 
     @Test
-    void decisionsReadNoClock() {
+    void decisionLogicDoesNotReadClock() {
         noClasses()
                 .that()
                 .resideInAnyPackage("dev.belay.decision..", "dev.belay.model")
@@ -74,7 +74,7 @@ class ArchitectureTest {
     }
 
     @Test
-    void decisionsThrowNoDice() {
+    void decisionLogicUsesNoRandomnessOrConcurrency() {
         noClasses()
                 .that()
                 .resideInAnyPackage("dev.belay.decision..", "dev.belay.model")
@@ -91,7 +91,7 @@ class ArchitectureTest {
     }
 
     @Test
-    void nothingHereKnowsHowItIsStoredServedOrRun() {
+    void moduleDoesNotDependOnStorageHttpOrHypervisor() {
         noClasses()
                 .should()
                 .dependOnClassesThat()
@@ -113,7 +113,7 @@ class ArchitectureTest {
     }
 
     @Test
-    void theClusterAndReplicasKnowNoEntity() {
+    void clusterAndReplicaPackagesDoNotDependOnEntities() {
         noClasses()
                 .that()
                 .resideInAnyPackage("dev.belay.cluster", "dev.belay.replica")
@@ -125,7 +125,7 @@ class ArchitectureTest {
     }
 
     @Test
-    void nobodyKnowsTheAdmin() {
+    void noPackageDependsOnAdmin() {
         noClasses()
                 .that()
                 .resideOutsideOfPackage("dev.belay.admin")

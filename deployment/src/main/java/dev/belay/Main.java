@@ -19,60 +19,60 @@ import picocli.CommandLine.Command;
 public final class Main {
     private Main() {}
 
-    public static void main(String[] typed) {
-        var words =
-                typed.length > 1 && typed[1].equals("--config") ? typed : CliCommands.usual(typed);
+    public static void main(String[] rawArgs) {
+        var args =
+                rawArgs.length > 1 && rawArgs[1].equals("--config") ? rawArgs : CliCommands.expandAliases(rawArgs);
         // A node that has died is missed, so it starts without the other commands being put
         // together.
-        if (words.length > 0 && words[0].equals("node")) {
+        if (args.length > 0 && args[0].equals("node")) {
             if (Runtime.getRuntime().availableProcessors() == 1) {
                 // API handlers can occupy one carrier thread, and the cluster log needs another.
                 System.setProperty("jdk.virtualThreadScheduler.parallelism", "2");
             }
             // Supervisors write just these words, which need no parser either.
-            if (words.length == 3 && words[1].equals("--config")) {
-                System.exit(NodeCommand.run(Path.of(words[2])));
+            if (args.length == 3 && args[1].equals("--config")) {
+                System.exit(NodeCommand.run(Path.of(args[2])));
             }
             System.exit(
-                    versioned(new CommandLine(new NodeCommand()).setCommandName("belay node"))
-                            .execute(Arrays.copyOfRange(words, 1, words.length)));
+                    withVersion(new CommandLine(new NodeCommand()).setCommandName("belay node"))
+                            .execute(Arrays.copyOfRange(args, 1, args.length)));
         }
         System.exit(
-                CliCommands.plainErrors(LabCommand.plainErrors(line(words)))
-                        .execute(LabCommand.inOrder(words)));
+                CliCommands.withConciseErrors(LabCommand.withErrorHandler(commandLine(args)))
+                        .execute(LabCommand.hoistCommonOptions(args)));
     }
 
     /** The command line for these words; without any, the one with all commands. */
-    static CommandLine line(String... words) {
-        var line = new CommandLine(new Main()).setCaseInsensitiveEnumValuesAllowed(true);
-        commands(words).forEach(line::addSubcommand);
-        return versioned(line);
+    static CommandLine commandLine(String... args) {
+        var commandLine = new CommandLine(new Main()).setCaseInsensitiveEnumValuesAllowed(true);
+        commands(args).forEach(commandLine::addSubcommand);
+        return withVersion(commandLine);
     }
 
     /**
      * Only the command that is meant, if that is clear: to put all together takes longer than most
      * run.
      */
-    private static List<Object> commands(String[] words) {
-        var all = new ArrayList<>(List.of(new LabCommand(), new Demo(), new NodeCommand()));
-        all.add(new DoctorCommand());
-        all.add(new InitCommand());
-        all.add(new JoinCommand());
-        all.addAll(CliCommands.all());
-        var meant = all.stream().filter(command -> isNamed(command, words)).toList();
-        return meant.isEmpty() ? all : meant;
+    private static List<Object> commands(String[] args) {
+        var allCommands = new ArrayList<>(List.of(new LabCommand(), new Demo(), new NodeCommand()));
+        allCommands.add(new DoctorCommand());
+        allCommands.add(new InitCommand());
+        allCommands.add(new JoinCommand());
+        allCommands.addAll(CliCommands.all());
+        var matching = allCommands.stream().filter(command -> isSelected(command, args)).toList();
+        return matching.isEmpty() ? allCommands : matching;
     }
 
-    private static boolean isNamed(Object command, String[] words) {
-        return words.length > 0
-                && command.getClass().getAnnotation(Command.class).name().equals(words[0]);
+    private static boolean isSelected(Object command, String[] args) {
+        return args.length > 0
+                && command.getClass().getAnnotation(Command.class).name().equals(args[0]);
     }
 
     /** Lets {@code --version} of every command tell which Belay this is. */
-    private static CommandLine versioned(CommandLine line) {
-        line.getCommandSpec()
+    private static CommandLine withVersion(CommandLine commandLine) {
+        commandLine.getCommandSpec()
                 .version("belay " + Main.class.getPackage().getImplementationVersion());
-        line.getSubcommands().values().forEach(Main::versioned);
-        return line;
+        commandLine.getSubcommands().values().forEach(Main::withVersion);
+        return commandLine;
     }
 }

@@ -10,7 +10,7 @@ import picocli.CommandLine.Help.Ansi;
 
 /** Writes what a package has beside the program: its man page, and bash's completion. */
 public final class Pages {
-    private static final String MANUAL =
+    private static final String MAN_PAGE_TEMPLATE =
             """
             .TH BELAY 1 "" "%s" "Belay"
             .SH NAME
@@ -36,7 +36,7 @@ public final class Pages {
      * Completes the names of VMs, snapshots, servers and images, which only a running cluster
      * knows.
      */
-    static final String NAMES =
+    static final String NAME_COMPLETION =
             """
 
             _complete_belay_names() {
@@ -64,35 +64,35 @@ public final class Pages {
     private Pages() {}
 
     /** Writes the pages to the folder that the first word names. */
-    public static void main(String[] words) throws IOException {
-        var folder = Path.of(words[0]);
-        var line = Main.line();
-        Files.writeString(folder.resolve("belay.bash"), AutoComplete.bash("belay", line) + NAMES);
-        Files.writeString(folder.resolve("belay.1"), manual(line));
+    public static void main(String[] args) throws IOException {
+        var directory = Path.of(args[0]);
+        var commandLine = Main.commandLine();
+        Files.writeString(directory.resolve("belay.bash"), AutoComplete.bash("belay", commandLine) + NAME_COMPLETION);
+        Files.writeString(directory.resolve("belay.1"), manPage(commandLine));
     }
 
-    static String manual(CommandLine line) {
+    static String manPage(CommandLine commandLine) {
         var commands = new StringBuilder();
-        line.getSubcommands().values().stream()
+        commandLine.getSubcommands().values().stream()
                 .sorted(Comparator.comparing(CommandLine::getCommandName))
-                .forEach(command -> describe(command, commands));
-        return MANUAL.formatted(line.getCommandSpec().version()[0], commands);
+                .forEach(command -> appendUsage(command, commands));
+        return MAN_PAGE_TEMPLATE.formatted(commandLine.getCommandSpec().version()[0], commands);
     }
 
-    private static void describe(CommandLine command, StringBuilder text) {
+    private static void appendUsage(CommandLine command, StringBuilder text) {
         text.append(".SS ")
-                .append(plain(command.getCommandSpec().qualifiedName()))
+                .append(escapeRoff(command.getCommandSpec().qualifiedName()))
                 .append("\n.nf\n")
-                .append(plain(command.getUsageMessage(Ansi.OFF)))
+                .append(escapeRoff(command.getUsageMessage(Ansi.OFF)))
                 .append(".fi\n");
         // An alias lists its command again.
         command.getSubcommands().values().stream()
                 .distinct()
-                .forEach(below -> describe(below, text));
+                .forEach(subcommand -> appendUsage(subcommand, text));
     }
 
     /** Text in which man finds no orders of its own. */
-    private static String plain(String text) {
+    private static String escapeRoff(String text) {
         return text.replace("\\", "\\e").replace("-", "\\-").replaceAll("(?m)^([.'])", "\\\\&$1");
     }
 }

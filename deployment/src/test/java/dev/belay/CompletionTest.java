@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Runs the completion of names in Bash, against a mock of the CLI. */
 @Timeout(120)
 class CompletionTest {
-    private static final String CLI =
+    private static final String FAKE_CLI =
             """
             #!/bin/sh
             case "$*" in
@@ -25,7 +25,7 @@ class CompletionTest {
             esac
             """;
 
-    private static final String TAB =
+    private static final String COMPLETION_SCRIPT =
             """
             COMP_WORDS=(./belay $1 "$2")
             COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
@@ -41,18 +41,18 @@ class CompletionTest {
         "vm revert web, b, before",
         "vm revert unknown, '', ''"
     })
-    void tabOffersTheMatchingNames(String command, String typed, String offered, @TempDir Path dir)
+    void completesMatchingNames(String command, String prefix, String expected, @TempDir Path dir)
             throws Exception {
         Files.setPosixFilePermissions(
-                Files.writeString(dir.resolve("belay"), CLI),
+                Files.writeString(dir.resolve("belay"), FAKE_CLI),
                 PosixFilePermissions.fromString("rwx------"));
         var bash =
-                new ProcessBuilder("bash", "-c", Pages.NAMES + TAB, "bash", command, typed)
+                new ProcessBuilder("bash", "-c", Pages.NAME_COMPLETION + COMPLETION_SCRIPT, "bash", command, prefix)
                         .directory(dir.toFile())
                         .redirectErrorStream(true)
                         .start();
 
         assertThat(new String(bash.getInputStream().readAllBytes(), UTF_8).strip())
-                .isEqualTo(offered);
+                .isEqualTo(expected);
     }
 }

@@ -24,7 +24,7 @@ class SetupScriptsTest {
     }
 
     @Test
-    void aCloudImageWithoutPackageListsUsesItsFirstWorkingMirror() throws IOException {
+    void usesFirstWorkingMirrorOnCloudImageWithoutPackageLists() throws IOException {
         assertThat(
                         run(
                                 """
@@ -40,7 +40,7 @@ class SetupScriptsTest {
     }
 
     @Test
-    void ubuntuUsesTheDefaultMirrorOfDebootstrap() throws IOException {
+    void usesDefaultDebootstrapMirrorOnUbuntu() throws IOException {
         assertThat(
                         run(
                                 """
@@ -53,12 +53,12 @@ class SetupScriptsTest {
     }
 
     @Test
-    void withoutAnyMirrorTheErrorNamesTheVariable() throws IOException {
+    void suggestsMirrorVariableWhenNoMirrorWorks() throws IOException {
         assertThat(run("rm -r debian; ! (debian_mirror)")).contains("BELAY_DEBIAN_MIRROR");
     }
 
     @Test
-    void aRefreshFetchesASecurityFixAndKeepsTheOldCopy() throws IOException {
+    void refreshFetchesSecurityFixAndKeepsOldCopy() throws IOException {
         assertThat(
                         run(
                                 """
@@ -72,7 +72,7 @@ class SetupScriptsTest {
     }
 
     @Test
-    void withoutTheSecurityArchiveAFetchWarnsAndARefreshFails() throws IOException {
+    void missingSecurityArchiveIsFatalOnlyForRefresh() throws IOException {
         assertThat(
                         run(
                                 """
@@ -84,7 +84,7 @@ class SetupScriptsTest {
     }
 
     @Test
-    void theTestedQemuIsPreferredToANewerOne() throws IOException {
+    void prefersTestedQemuOverNewerVersion() throws IOException {
         assertThat(
                         run(
                                 """
@@ -97,7 +97,7 @@ class SetupScriptsTest {
     }
 
     @Test
-    void aRefreshReplacesTheTestedQemuOnlyOnRequest() throws IOException {
+    void refreshReplacesTestedQemuOnlyOnRequest() throws IOException {
         assertThat(
                         run(
                                 """
@@ -113,15 +113,15 @@ class SetupScriptsTest {
     }
 
     @Test
-    void anUntestedQemuIsNamedByItsVersionAndCausesAWarning() throws IOException {
+    void warnsAboutUntestedQemuVersion() throws IOException {
         assertThat(run("add_qemu trixie-backports 99.0.0; \"$belay_setup/qemu.sh\" --private"))
                 .contains("/qemu-99.0.0-", "QEMU 99.0.0 is untested");
         assertThat(dir.resolve("cache")).isDirectoryNotContaining("glob:**/.making.*");
     }
 
     @Test
-    void theSbomListsEveryKindOfComponent() throws IOException {
-        stage();
+    void sbomListsEveryKindOfComponent() throws IOException {
+        stagePackage();
         run("\"$belay_setup/../package/sbom.sh\" home dependencies");
 
         var sbom = new ObjectMapper().readTree(dir.resolve("home/sbom.cdx.json").toFile());
@@ -135,16 +135,16 @@ class SetupScriptsTest {
     }
 
     @Test
-    void theSbomIsNotWrittenIfAJarIsUnknownOrARecordIsDamaged() throws IOException {
-        stage();
-        var failure = "! \"$belay_setup/../package/sbom.sh\" home dependencies";
-        assertThat(run("touch home/lib/stray.jar; " + failure)).contains("stray.jar is not listed");
-        assertThat(run("rm home/lib/stray.jar; echo 'a\" 1' >home/packages.txt; " + failure))
+    void sbomIsNotWrittenForUnlistedJarOrInvalidPackageList() throws IOException {
+        stagePackage();
+        var failingCommand = "! \"$belay_setup/../package/sbom.sh\" home dependencies";
+        assertThat(run("touch home/lib/stray.jar; " + failingCommand)).contains("stray.jar is not listed");
+        assertThat(run("rm home/lib/stray.jar; echo 'a\" 1' >home/packages.txt; " + failingCommand))
                 .contains("invalid name");
         assertThat(dir.resolve("home/sbom.cdx.json")).doesNotExist();
     }
 
-    private void stage() throws IOException {
+    private void stagePackage() throws IOException {
         try (var jar = new ZipOutputStream(Files.newOutputStream(dir.resolve("jar")))) {
             jar.putNextEntry(new ZipEntry("META-INF/maven/org.y/shaded/pom.properties"));
             jar.write("version=3\r\ngroupId=org.y\r\nartifactId=shaded".getBytes(UTF_8));

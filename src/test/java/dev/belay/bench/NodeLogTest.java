@@ -19,20 +19,20 @@ class NodeLogTest {
             """;
 
     @Test
-    void theFirstTimeSinceTheLossCounts() {
-        assertThat(NodeLog.heard(LOG.lines(), "web", at("2026-05-04T09:00:01.100900")))
-                .contains(at("2026-05-04T09:00:01.100"));
-        assertThat(NodeLog.heard(LOG.lines(), "web", at("2026-05-04T09:00:01.101")))
-                .contains(at("2026-05-04T09:00:04.400"));
+    void findsFirstMatchingLineAtOrAfterGivenTime() {
+        assertThat(NodeLog.findServingTime(LOG.lines(), "web", localTime("2026-05-04T09:00:01.100900")))
+                .contains(localTime("2026-05-04T09:00:01.100"));
+        assertThat(NodeLog.findServingTime(LOG.lines(), "web", localTime("2026-05-04T09:00:01.101")))
+                .contains(localTime("2026-05-04T09:00:04.400"));
     }
 
     @Test
-    void whatWasNeverSaidIsAbsent() {
-        assertThat(NodeLog.heard(LOG.lines(), "web", at("2026-05-04T09:00:05"))).isEmpty();
-        assertThat(NodeLog.heard(Stream.of(), "web", Instant.EPOCH)).isEmpty();
+    void returnsEmptyWithoutMatchingLine() {
+        assertThat(NodeLog.findServingTime(LOG.lines(), "web", localTime("2026-05-04T09:00:05"))).isEmpty();
+        assertThat(NodeLog.findServingTime(Stream.of(), "web", Instant.EPOCH)).isEmpty();
     }
 
-    private static Instant at(String local) {
-        return LocalDateTime.parse(local).atZone(ZoneId.systemDefault()).toInstant();
+    private static Instant localTime(String text) {
+        return LocalDateTime.parse(text).atZone(ZoneId.systemDefault()).toInstant();
     }
 }

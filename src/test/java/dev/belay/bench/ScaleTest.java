@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 @Tag("tools")
 class ScaleTest {
     /** The nodes may have to wait for their processor; here nobody waits for them. */
-    private static final Map<String, Object> PATIENT =
+    private static final Map<String, Object> LONG_TIMEOUTS =
             Map.of(
                     "belay.journal.election-timeout-min", "3s",
                     "belay.journal.election-timeout-max", "5s",
@@ -25,46 +25,46 @@ class ScaleTest {
                     "pekko.cluster.failure-detector.acceptable-heartbeat-pause", "8s",
                     "pekko.cluster.split-brain-resolver.stable-after", "8s");
 
-    private static final int RUNNING = 5;
-    private static final Duration PATIENCE = Duration.ofMinutes(5);
-    private static final Duration REST = Duration.ofSeconds(5);
+    private static final int RUNNING_VMS = 5;
+    private static final Duration TIMEOUT = Duration.ofMinutes(5);
+    private static final Duration IDLE_TIME = Duration.ofSeconds(5);
 
     @Test
-    void aStoppedVmCostsNothingAtRestAndNothingWhenItsDeciderIsLost() {
-        try (var cluster = SimulatedCluster.start(PATIENT)) {
+    void stoppedVmsCauseNoBackgroundWorkAndHaveNoEntity() {
+        try (var cluster = SimulatedCluster.start(LONG_TIMEOUTS)) {
             var vms = new SimulatedVms(cluster);
-            vms.create(RUNNING, true);
-            vms.create(10 - RUNNING, false);
-            long ten = workAtRest(cluster);
+            vms.create(RUNNING_VMS, true);
+            vms.create(10 - RUNNING_VMS, false);
+            long bytesWithTenVms = idleAllocation(cluster);
 
             vms.create(90, false);
             // Now and then something else is due, an election say.
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .untilAsserted(() ->
-                            assertThat(workAtRest(cluster))
-                                    .as("of 10 VMs: %d", ten)
-                                    .isLessThan(ten * 3 / 2));
+                            assertThat(idleAllocation(cluster))
+                                    .as("of 10 VMs: %d", bytesWithTenVms)
+                                    .isLessThan(bytesWithTenVms * 3 / 2));
 
-            var running = vms.running();
-            assertThat(running).hasSize(RUNNING);
-            await().atMost(PATIENCE).until(() -> cluster.decided().equals(running));
+            var runningVms = vms.runningVmNames();
+            assertThat(runningVms).hasSize(RUNNING_VMS);
+            await().atMost(TIMEOUT).until(() -> cluster.coordinatedVms().equals(runningVms));
             cluster.kill(SimulatedCluster.WITNESS);
             cluster.start(SimulatedCluster.WITNESS);
 
             cluster.awaitReady();
             // A node that came back takes its share of the deciders over, and each is away for a
             // moment.
-            await().atMost(PATIENCE)
-                    .untilAsserted(() -> assertThat(cluster.decided()).isEqualTo(running));
+            await().atMost(TIMEOUT)
+                    .untilAsserted(() -> assertThat(cluster.coordinatedVms()).isEqualTo(runningVms));
         }
     }
 
     /** What the witness allocates, which decides about all of them. */
-    private static long workAtRest(SimulatedCluster cluster) {
+    private static long idleAllocation(SimulatedCluster cluster) {
         var witness = cluster.node(SimulatedCluster.WITNESS);
-        SimulatedCluster.sleep(REST);
-        long before = witness.allocated();
-        SimulatedCluster.sleep(REST);
-        return witness.allocated() - before;
+        SimulatedCluster.sleep(IDLE_TIME);
+        long initialBytes = witness.allocatedBytes();
+        SimulatedCluster.sleep(IDLE_TIME);
+        return witness.allocatedBytes() - initialBytes;
     }
 }

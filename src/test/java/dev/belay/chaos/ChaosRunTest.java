@@ -12,13 +12,13 @@ import org.junit.jupiter.api.io.TempDir;
 
 class ChaosRunTest {
     @Test
-    void aFolderWithoutAHistoryIsRefusedInWords(@TempDir Path folder) throws IOException {
-        assertThatThrownBy(() -> ChaosRun.history(folder))
+    void rejectsDirectoryWithoutHistory(@TempDir Path directory) throws IOException {
+        assertThatThrownBy(() -> ChaosRun.historyFile(directory))
                 .isInstanceOf(LabException.class)
-                .hasMessageContaining(folder + " contains no history");
+                .hasMessageContaining(directory + " contains no history");
 
-        var history = Files.createFile(folder.resolve("history"));
+        var history = Files.createFile(directory.resolve("history"));
 
-        assertThat(ChaosRun.history(folder)).isEqualTo(history);
+        assertThat(ChaosRun.historyFile(directory)).isEqualTo(history);
     }
 }

@@ -3,15 +3,15 @@ package dev.belay.chaos;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.chaos.Talk.Manner;
-import dev.belay.chaos.TestedCluster.Guest;
-import dev.belay.judge.Judge;
+import dev.belay.chaos.RecordingClient.Workload;
+import dev.belay.chaos.TargetCluster.Guest;
+import dev.belay.judge.HistoryChecker;
 import dev.belay.judge.Violation;
-import dev.belay.lab.Fence;
+import dev.belay.lab.FenceBehavior;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabOptions;
 import dev.belay.lab.TestVm;
-import dev.belay.system.Deep;
+import dev.belay.system.DeepMode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,49 +25,49 @@ import org.junit.jupiter.api.io.TempDir;
 /** A short run on real guests, and one that has to fail. */
 @Tag("chaos")
 class ChaosTest {
-    private static final Path FOLDER = Path.of("target/chaos").toAbsolutePath();
+    private static final Path OUTPUT_DIRECTORY = Path.of("target/chaos").toAbsolutePath();
     private static final long SEED = 26;
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    private static final Duration LENGTH =
-            Deep.instead(Duration.ofMinutes(2), Duration.ofMinutes(30));
+    private static final Duration DURATION =
+            DeepMode.select(Duration.ofMinutes(2), Duration.ofMinutes(30));
 
     /** The nodes have the default lease: few faults outlast a longer one. */
     private static final LabCluster.Layout LAYOUT =
-            new LabCluster.Layout(2, false, true, LabCluster.Change.NOTHING, Optional.empty());
+            new LabCluster.Layout(2, false, true, LabCluster.ClusterChange.NOTHING, Optional.empty());
 
-    private static final Pattern TELLING = Pattern.compile(" (chaos|api|WARN|ERROR) |[Ll]ease");
-    private static final int LINES_TOLD = 40;
-    private static final int LONGEST_LINE = 200;
+    private static final Pattern RELEVANT_LINE = Pattern.compile(" (chaos|api|WARN|ERROR) |[Ll]ease");
+    private static final int MAX_CONTEXT_LINES = 40;
+    private static final int MAX_LINE_LENGTH = 200;
 
     @Test
-    void noPromiseIsBrokenWhileThingsFail() throws IOException {
-        var plan = new ChaosRun.Plan(SEED, LENGTH, FOLDER);
+    void keepsGuaranteesUnderRandomFaults() throws IOException {
+        var plan = new ChaosRun.Plan(SEED, DURATION, OUTPUT_DIRECTORY);
 
         var result =
                 new ChaosRun(
                                 plan,
-                                () -> LabCluster.up(LAYOUT, System.err::println),
+                                () -> LabCluster.start(LAYOUT, System.err::println),
                                 System.err::println)
                         .run();
 
         result.verdict().report().forEach(System.err::println);
         assertThat(result.verdict().violations())
-                .as("seed %d, see %s%n%s", SEED, FOLDER, result.isGood() ? "" : whatCameBefore())
+                .as("seed %d, see %s%n%s", SEED, OUTPUT_DIRECTORY, result.passed() ? "" : timelineBeforeViolation())
                 .isEmpty();
-        assertThat(result.faults()).isPositive();
+        assertThat(result.faultCount()).isPositive();
     }
 
     /** What led to the first broken promise, as a build machine keeps no files. */
-    private static String whatCameBefore() throws IOException {
+    private static String timelineBeforeViolation() throws IOException {
         var lines =
-                Files.readAllLines(FOLDER.resolve(Chronicle.FILE)).stream()
+                Files.readAllLines(OUTPUT_DIRECTORY.resolve(FailureTimeline.FILE_NAME)).stream()
                         .takeWhile(line -> !line.contains("BROKEN: "))
-                        .filter(TELLING.asPredicate())
-                        .map(line -> line.substring(0, Math.min(line.length(), LONGEST_LINE)))
+                        .filter(RELEVANT_LINE.asPredicate())
+                        .map(line -> line.substring(0, Math.min(line.length(), MAX_LINE_LENGTH)))
                         .toList();
         return String.join(
-                "\n", lines.subList(Math.max(0, lines.size() - LINES_TOLD), lines.size()));
+                "\n", lines.subList(Math.max(0, lines.size() - MAX_CONTEXT_LINES), lines.size()));
     }
 
     /**
@@ -76,33 +76,33 @@ class ChaosTest {
      * second guest takes to boot.
      */
     @Test
-    void aVmThatRunsTwiceIsSeen(@TempDir Path folder) throws IOException {
-        var history = folder.resolve("history");
+    void detectsVmThatRunsTwice(@TempDir Path directory) throws IOException {
+        var history = directory.resolve("history");
         var options =
                 LabOptions.of("twice", 2, 1)
-                        .withPatience(PATIENCE.multipliedBy(4))
-                        .withFence(Fence.LIES)
+                        .withStartupTimeout(TIMEOUT.multipliedBy(4))
+                        .withFence(FenceBehavior.LIES)
                         .withSettings("belay { fencing.after-silence = 1s, lease.duration = 10m }")
                         .boundToThisProcess();
         try (var lab = Lab.up(options);
-                var recorder = new Recorder(history)) {
-            var vm = lab.vm(TestVm.of("twice"));
+                var recorder = new HistoryRecorder(history)) {
+            var vm = lab.createVm(TestVm.of("twice"));
             var guest = new Guest(vm.name(), vm.address());
-            var first = lab.serversRunning(vm.name()).getFirst();
-            try (var _ = looks(recorder, guest, "outside", lab);
-                    var _ = looks(recorder, guest, first, lab);
-                    var _ = AddressWatch.of(recorder, guest).orElseThrow()) {
-                lab.cut(first, Lab.Direction.BOTH);
+            var originalServer = lab.serversRunning(vm.name()).getFirst();
+            try (var _ = bootIdClient(recorder, guest, "outside", lab);
+                    var _ = bootIdClient(recorder, guest, originalServer, lab);
+                    var _ = ArpProber.start(recorder, guest).orElseThrow()) {
+                lab.cut(originalServer, Lab.Direction.BOTH);
 
-                await().atMost(PATIENCE.multipliedBy(4))
+                await().atMost(TIMEOUT.multipliedBy(4))
                         .pollInterval(Duration.ofSeconds(1))
                         .untilAsserted(() -> {
                             recorder.flush();
-                            var verdict = Judge.judge(history);
+                            var verdict = HistoryChecker.check(history);
                             assertThat(verdict.violations())
                                     .as(
                                             "%s; %s",
-                                            verdict.doubts(),
+                                            verdict.inconclusiveReasons(),
                                             lab.get("/api/v1/vms/twice")
                                                     .map(view -> view.path("explanation")))
                                     .extracting(Violation::rule)
@@ -112,14 +112,14 @@ class ChaosTest {
         }
     }
 
-    private static Talk looks(Recorder recorder, Guest guest, String from, Lab lab) {
-        return new Talk(
+    private static RecordingClient bootIdClient(HistoryRecorder recorder, Guest guest, String location, Lab lab) {
+        return new RecordingClient(
                 recorder,
-                "looks-" + from,
+                "looks-" + location,
                 guest,
-                from,
-                Manner.LOOKS,
-                PATIENCE,
-                () -> from.equals("outside") || Namespace.enter(lab.namespace(from)));
+                location,
+                Workload.LOOKS,
+                TIMEOUT,
+                () -> location.equals("outside") || NetworkNamespace.enter(lab.namespace(location)));
     }
 }

@@ -18,50 +18,50 @@ class ContainerFaultsTest {
     private Path dir;
 
     @Test
-    void aCutIsMendedInAContainerThatRuns() throws IOException {
-        Files.createDirectory(container());
+    void undoesNetworkCutInRunningContainer() throws IOException {
+        Files.createDirectory(containerDirectory());
 
-        faults().begin(FaultKind.CUT, "web", "alpha").mend();
+        faults().inject(FaultKind.PARTITION, "web", "alpha").run();
 
-        assertThat(script()).content().startsWith("nft delete table");
+        assertThat(scriptFile()).content().startsWith("nft delete table");
     }
 
     @Test
-    void aCutIsOverWhenItsContainerWasFenced() throws IOException {
-        Files.createDirectory(container());
-        var mending = faults().begin(FaultKind.CUT, "web", "alpha");
+    void skipsUndoWhenContainerWasFenced() throws IOException {
+        Files.createDirectory(containerDirectory());
+        var undo = faults().inject(FaultKind.PARTITION, "web", "alpha");
 
-        Files.delete(script());
-        Files.delete(container());
+        Files.delete(scriptFile());
+        Files.delete(containerDirectory());
 
-        assertThatCode(mending::mend).doesNotThrowAnyException();
+        assertThatCode(undo::run).doesNotThrowAnyException();
     }
 
     @Test
-    void aCutOfAContainerThatIsOffLeavesNothingToMend() {
-        var refused =
+    void skipsUndoWhenContainerWasAlreadyStopped() {
+        var failure =
                 catchThrowableOfType(
-                        NotDone.class, () -> faults().begin(FaultKind.CUT, "web", "alpha"));
+                        InjectionFailedException.class, () -> faults().inject(FaultKind.PARTITION, "web", "alpha"));
 
-        assertThatCode(refused.undoing()::mend).doesNotThrowAnyException();
+        assertThatCode(failure.undo()::run).doesNotThrowAnyException();
     }
 
     private ContainerFaults faults() {
         return new ContainerFaults(
-                words -> {
-                    assertThat(words)
+                args -> {
+                    assertThat(args)
                             .containsExactly(
                                     "inspect", "--format", "{{.State.Running}}", "belay-alpha");
-                    return Files.exists(container()) + "\n";
+                    return Files.exists(containerDirectory()) + "\n";
                 },
-                new Reach(List.of("sh", "-c", "cat >\"$0\"", script().toString())));
+                new RemoteShell(List.of("sh", "-c", "cat >\"$0\"", scriptFile().toString())));
     }
 
-    private Path container() {
+    private Path containerDirectory() {
         return dir.resolve("alpha");
     }
 
-    private Path script() {
-        return container().resolve("script");
+    private Path scriptFile() {
+        return containerDirectory().resolve("script");
     }
 }

@@ -9,36 +9,36 @@ import picocli.CommandLine;
 
 /** What a person sees of the search. */
 class ExploreCommandTest {
-    private record Ended(int status, String out) {}
+    private record Result(int status, String out) {}
 
-    private static Ended run(String... words) {
+    private static Result run(String... args) {
         var out = new StringWriter();
         var command = ExploreCommand.commandLine().setOut(new PrintWriter(out));
-        return new Ended(command.execute(words), out.toString());
+        return new Result(command.execute(args), out.toString());
     }
 
     @Test
-    void withoutARuleItPrintsATraceThatBreaksTheSameLawAgain() {
-        var found =
+    void printsReplayableTraceWhenRuleIsDisabled() {
+        var result =
                 run(
                         "--off wait_for_the_lease --depth 0 --servers 2 --vms 1 --seed 9 --runs 1"
                                 .split(" "));
-        assertThat(found.status()).isEqualTo(1);
-        assertThat(found.out())
+        assertThat(result.status()).isEqualTo(1);
+        assertThat(result.out())
                 .contains("off: WAIT_FOR_THE_LEASE (safety.md 13)", "seed 9", "BROKEN after");
 
-        var trace = found.out().lines().filter(line -> line.contains("--replay")).toList();
-        assertThat(trace).hasSize(1);
-        var again = run("--replay", trace.getFirst().split("'")[1]);
-        assertThat(again.status()).isEqualTo(1);
-        assertThat(again.out()).contains("BROKEN: ");
+        var replayLines = result.out().lines().filter(line -> line.contains("--replay")).toList();
+        assertThat(replayLines).hasSize(1);
+        var replay = run("--replay", replayLines.getFirst().split("'")[1]);
+        assertThat(replay.status()).isEqualTo(1);
+        assertThat(replay.out()).contains("BROKEN: ");
     }
 
     @Test
-    void withAllRulesEveryLawHolds() {
-        var held = run("--depth 2 --faults 1 --steps 3000 --servers 3 --vms 2 --seed 7".split(" "));
-        assertThat(held.status()).isZero();
-        assertThat(held.out())
+    void reportsSuccessWithAllRulesEnabled() {
+        var result = run("--depth 2 --faults 1 --steps 3000 --servers 3 --vms 2 --seed 7".split(" "));
+        assertThat(result.status()).isZero();
+        assertThat(result.out())
                 .contains(
                         "exhaustive search with 2 servers",
                         "3 servers and 2 VMs at level RESTART from seed 7",
@@ -46,7 +46,7 @@ class ExploreCommandTest {
     }
 
     @Test
-    void whatItCannotDoItSays() {
+    void rejectsTooManyServers() {
         var err = new StringWriter();
         var status =
                 ExploreCommand.commandLine().setErr(new PrintWriter(err)).execute("--servers", "9");

@@ -3,7 +3,7 @@ package dev.belay.explore;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.explore.Step.Verb;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,15 +20,15 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** The fixed part of the search; {@code ./belay explore} searches on. */
 class ExplorerTest {
-    private static final int LENGTH = 1500;
+    private static final int WALK_STEPS = 1500;
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 2})
-    void noOrderOfEventsBreaksALaw(int faults) {
-        int depth = new int[] {9, 5, 3}[faults];
+    void exhaustiveSearchFindsNoViolation(int maxFaults) {
+        int depth = new int[] {9, 5, 3}[maxFaults];
         var result =
-                new BreadthFirst(depth, 200_000, _ -> {})
-                        .run(Setup.of(2, 1, Set.of()).coarse(), faults);
+                new BreadthFirstSearch(depth, 200_000, _ -> {})
+                        .run(WorldConfig.of(2, 1, Set.of()).withCoarseTicks(), maxFaults);
         assertThat(result.violation()).isEmpty();
         assertThat(result.complete()).isTrue();
     }
@@ -38,50 +38,50 @@ class ExplorerTest {
             Path.of("../../actors/src/test/resources/dev/belay/decision/transitions.txt");
 
     @Test
-    void noRandomRunBreaksALawOrTakesAStepThatIsNotListed() throws IOException {
-        var taken = new TreeSet<String>();
+    void randomWalksKeepInvariantsAndUseOnlyListedTransitions() throws IOException {
+        var observed = new TreeSet<String>();
         LongStream.range(0, 60)
                 .forEach(seed -> {
-                    var setup = Setup.of(2 + (int) (seed % 3), 1 + (int) (seed % 2), Set.of());
-                    var walk = new RandomWalk(setup.with(seed % 5 > 0, seed % 7 == 0), seed);
-                    assertThat(walk.run(LENGTH)).as("seed " + seed).isEmpty();
-                    taken.addAll(walk.transitions());
+                    var config = WorldConfig.of(2 + (int) (seed % 3), 1 + (int) (seed % 2), Set.of());
+                    var walk = new RandomWalk(config.withHardware(seed % 5 > 0, seed % 7 == 0), seed);
+                    assertThat(walk.run(WALK_STEPS)).as("seed " + seed).isEmpty();
+                    observed.addAll(walk.transitions());
                 });
-        assertThat(Files.readAllLines(TRANSITIONS)).containsAll(taken);
+        assertThat(Files.readAllLines(TRANSITIONS)).containsAll(observed);
     }
 
     /** Lease terms change, moves are disarmed, and in every other run servers are emptied, too. */
     @Test
-    void noRandomRunBreaksALawWhateverAnOperatorDoes() {
+    void randomWalksKeepInvariantsDuringOperatorActions() {
         LongStream.range(0, 60)
                 .forEach(seed -> {
                     int servers = 2 + (int) (seed / 7 % 3);
                     int vms = 1 + (int) (seed / 5 % 2);
-                    var setup =
+                    var config =
                             switch ((int) (seed % 3)) {
-                                case 0 -> Setup.of(servers, vms, Set.of());
-                                case 1 -> Setup.of(servers, vms, Level.SYSTEM, Set.of());
-                                default -> Setup.mirrored(servers, vms, Set.of());
+                                case 0 -> WorldConfig.of(servers, vms, Set.of());
+                                case 1 -> WorldConfig.of(servers, vms, ProtectionLevel.SYSTEM, Set.of());
+                                default -> WorldConfig.mirrored(servers, vms, Set.of());
                             };
-                    var walk = new RandomWalk(setup.operated(true).maintained(seed % 2 == 0), seed);
-                    assertThat(walk.run(LENGTH)).as("seed " + seed).isEmpty();
+                    var walk = new RandomWalk(config.withOperator(true).withMaintenance(seed % 2 == 0), seed);
+                    assertThat(walk.run(WALK_STEPS)).as("seed " + seed).isEmpty();
                 });
     }
 
     @Test
-    void aRunIsTheSameAgain() {
-        var setup = Setup.of(3, 2, Set.of());
-        var walk = new RandomWalk(setup, 7);
-        walk.run(LENGTH);
-        var again = new RandomWalk(setup, 7);
-        again.run(LENGTH);
-        assertThat(again.steps()).isEqualTo(walk.steps());
+    void sameSeedProducesSameSteps() {
+        var config = WorldConfig.of(3, 2, Set.of());
+        var walk = new RandomWalk(config, 7);
+        walk.run(WALK_STEPS);
+        var repeated = new RandomWalk(config, 7);
+        repeated.run(WALK_STEPS);
+        assertThat(repeated.steps()).isEqualTo(walk.steps());
     }
 
     @Test
-    void inTheEndOneServerStaysOff() {
-        var walk = new RandomWalk(Setup.of(3, 2, Set.of()), 7);
-        assertThat(walk.run(LENGTH)).isEmpty();
+    void walkEndsWithOneServerPoweredOff() {
+        var walk = new RandomWalk(WorldConfig.of(3, 2, Set.of()), 7);
+        assertThat(walk.run(WALK_STEPS)).isEmpty();
         assertThat(walk.steps())
                 .filteredOn(step -> step.verb() == Verb.POWER_OFF || step.verb() == Verb.POWER_ON)
                 .last()
@@ -90,7 +90,7 @@ class ExplorerTest {
     }
 
     /** Where a search found what breaks without the rule: its seed. */
-    private static final Map<Rule, Long> SEEDS =
+    private static final Map<Rule, Long> VIOLATING_SEEDS =
             Map.ofEntries(
                     Map.entry(Rule.TEST_AND_SET, 142L),
                     Map.entry(Rule.STORE_FIRST, 21L),
@@ -117,18 +117,18 @@ class ExplorerTest {
                     Map.entry(Rule.CLEAN_ON_DISK, 35319L));
 
     static Stream<Arguments> rules() {
-        return WithoutARule.arguments(SEEDS);
+        return DisabledRuleRun.arguments(VIOLATING_SEEDS);
     }
 
     @ParameterizedTest
     @MethodSource("rules")
-    void withoutTheRuleALawBreaks(Rule rule, long seed) {
-        WithoutARule.breaks(rule, seed, LENGTH).replays();
+    void disablingRuleViolatesInvariant(Rule rule, long seed) {
+        DisabledRuleRun.assertViolation(rule, seed, WALK_STEPS).assertReplayable();
     }
 
     @Test
-    void everySwitchIsTried() throws IOException {
-        assertThat(WithoutARule.notShown(Level.RESTART, SEEDS.keySet()))
+    void everyRuleHasCounterexampleUnlessRedundant() throws IOException {
+        assertThat(DisabledRuleRun.rulesWithoutCounterexample(ProtectionLevel.RESTART, VIOLATING_SEEDS.keySet()))
                 .containsExactlyInAnyOrder(
                         // A server refuses what the journal lets pass.
                         Rule.GUARDS,

@@ -10,13 +10,13 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** The fixed part of the search while somebody works on servers, which their VMs leave. */
 class MigrationExplorerTest {
-    private static final int LENGTH = 1000;
+    private static final int WALK_STEPS = 1000;
 
-    private static Setup setup(int servers, int vms, boolean mirrored, Set<Rule> off) {
-        return Setup.of(servers, vms, off)
-                .with(true, !mirrored)
-                .mirrored(mirrored)
-                .maintained(true);
+    private static WorldConfig config(int serverCount, int vmCount, boolean mirrored, Set<Rule> disabledRules) {
+        return WorldConfig.of(serverCount, vmCount, disabledRules)
+                .withHardware(true, !mirrored)
+                .withMirrors(mirrored)
+                .withMaintenance(true);
     }
 
     @ParameterizedTest
@@ -28,25 +28,25 @@ class MigrationExplorerTest {
         "true, 1, 3",
         "true, 2, 2"
     })
-    void noOrderOfEventsBreaksALaw(boolean mirrored, int faults, int depth) {
+    void exhaustiveSearchFindsNoViolation(boolean mirrored, int maxFaults, int depth) {
         var result =
-                new BreadthFirst(depth, 200_000, _ -> {})
-                        .run(setup(2, 1, mirrored, Set.of()).coarse(), Beginning.MIGRATING, faults);
+                new BreadthFirstSearch(depth, 200_000, _ -> {})
+                        .run(config(2, 1, mirrored, Set.of()).withCoarseTicks(), InitialState.MIGRATING, maxFaults);
         assertThat(result.violation()).isEmpty();
         assertThat(result.complete()).isTrue();
     }
 
     @Test
-    void noRandomRunBreaksALaw() {
+    void randomWalksFindNoViolation() {
         LongStream.range(0, 40)
                 .forEach(seed -> {
-                    var setup =
-                            setup(
+                    var config =
+                            config(
                                     2 + (int) (seed % 3),
                                     1 + (int) (seed % 2),
                                     seed % 4 > 1,
                                     Set.of());
-                    assertThat(new RandomWalk(setup, seed).run(LENGTH))
+                    assertThat(new RandomWalk(config, seed).run(WALK_STEPS))
                             .as("seed " + seed)
                             .isEmpty();
                 });
@@ -60,8 +60,8 @@ class MigrationExplorerTest {
         "SEEN_AT_BOTH, true, 0",
         "DISK_LOCK, false, 65"
     })
-    void withoutTheRuleALawBreaks(Rule rule, boolean mirrored, long seed) {
-        assertThat(new RandomWalk(setup(2, 1, mirrored, Set.of(rule)), seed).run(LENGTH))
+    void disablingRuleViolatesInvariant(Rule rule, boolean mirrored, long seed) {
+        assertThat(new RandomWalk(config(2, 1, mirrored, Set.of(rule)), seed).run(WALK_STEPS))
                 .isPresent();
     }
 }

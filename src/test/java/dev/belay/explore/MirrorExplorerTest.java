@@ -17,18 +17,18 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** The fixed part of the search at level RESTART with disks that are mirrored. */
 class MirrorExplorerTest {
-    private static final int LENGTH = 1000;
+    private static final int WALK_STEPS = 1000;
 
     @Test
-    void itBeginsWithACopy() {
-        var world = new World(Setup.mirrored(2, 1, Set.of()), false);
-        Beginning.RUNNING.reach(world, new Stepper(world));
+    void initialStateHasMirror() {
+        var world = new World(WorldConfig.mirrored(2, 1, Set.of()), false);
+        InitialState.RUNNING.setUp(world, new Stepper(world));
         assertThat(world.journal.vm(0))
                 .isInstanceOfSatisfying(
-                        VmState.Running.class, it -> assertThat(it.vm().mirror()).isPresent());
-        assertThat(world.machines[1].processes.all)
+                        VmState.Running.class, actual -> assertThat(actual.vm().mirror()).isPresent());
+        assertThat(world.servers[1].hypervisor.qemus)
                 .singleElement()
-                .matches(it -> it.part() instanceof QemuBond.Keeps);
+                .matches(actual -> actual.role() instanceof QemuRole.Mirror);
     }
 
     @ParameterizedTest
@@ -37,30 +37,30 @@ class MirrorExplorerTest {
         "RAISING, 0, 6", "RAISING, 1, 3", "RAISING, 2, 2",
         "PARTED, 0, 5", "PARTED, 1, 3", "PARTED, 2, 2"
     })
-    void noOrderOfEventsBreaksALaw(Beginning beginning, int faults, int depth) {
+    void exhaustiveSearchFindsNoViolation(InitialState initialState, int maxFaults, int depth) {
         var result =
-                new BreadthFirst(depth, 200_000, _ -> {})
-                        .run(Setup.mirrored(2, 1, Set.of()).coarse(), beginning, faults);
+                new BreadthFirstSearch(depth, 200_000, _ -> {})
+                        .run(WorldConfig.mirrored(2, 1, Set.of()).withCoarseTicks(), initialState, maxFaults);
         assertThat(result.violation()).isEmpty();
         assertThat(result.complete()).isTrue();
     }
 
     /** They are worth their time only if they get that far. */
     @Test
-    void randomRunsReachACopyAndLeaveItEachWayAndBreakNoLaw() {
-        var taken = new TreeSet<String>();
+    void randomWalksCoverMirrorTransitionsWithoutViolation() {
+        var observedTransitions = new TreeSet<String>();
         LongStream.range(0, 40)
                 .forEach(seed -> {
-                    var setup =
-                            Setup.mirrored(2 + (int) (seed % 3), 1 + (int) (seed % 2), Set.of())
-                                    .with(seed % 5 > 0, false);
-                    var walk = new RandomWalk(setup, seed);
-                    assertThat(walk.run(LENGTH)).as("seed " + seed).isEmpty();
-                    taken.addAll(walk.transitions());
+                    var config =
+                            WorldConfig.mirrored(2 + (int) (seed % 3), 1 + (int) (seed % 2), Set.of())
+                                    .withHardware(seed % 5 > 0, false);
+                    var walk = new RandomWalk(config, seed);
+                    assertThat(walk.run(WALK_STEPS)).as("seed " + seed).isEmpty();
+                    observedTransitions.addAll(walk.transitions());
                 });
-        assertThat(taken)
+        assertThat(observedTransitions)
                 .contains(
-                        "Copying -MirrorReached-> Running",
+                        "Syncing -MirrorReached-> Running",
                         "Running -SoloGranted-> GoingSolo",
                         "Waiting -MirrorEnded-> Waiting",
                         "FailingOver -MirrorEnded-> FailingOver",
@@ -68,7 +68,7 @@ class MirrorExplorerTest {
     }
 
     /** Where a search found what breaks without the rule: its seed. */
-    private static final Map<Rule, Long> SEEDS =
+    private static final Map<Rule, Long> VIOLATING_SEEDS =
             Map.ofEntries(
                     Map.entry(Rule.HELD_FOR_THE_SECOND, 1L),
                     Map.entry(Rule.OWN_DISK_OUTDATED_FIRST, 1062L),
@@ -80,19 +80,19 @@ class MirrorExplorerTest {
                     Map.entry(Rule.SEEN_AT_BOTH, 0L));
 
     static Stream<Arguments> rules() {
-        return WithoutARule.arguments(SEEDS);
+        return DisabledRuleRun.arguments(VIOLATING_SEEDS);
     }
 
     @ParameterizedTest
     @MethodSource("rules")
-    void withoutTheRuleALawBreaks(Rule rule, long seed) {
-        var without = WithoutARule.breaks(Hunt.mirrored(EnumSet.of(rule)), seed, LENGTH);
-        assertThat(without.violation().healed()).isFalse();
-        without.replays();
+    void disablingRuleViolatesInvariant(Rule rule, long seed) {
+        var run = DisabledRuleRun.assertViolation(CounterexampleSearch.mirroredConfig(EnumSet.of(rule)), seed, WALK_STEPS);
+        assertThat(run.violation().afterRepair()).isFalse();
+        run.assertReplayable();
     }
 
     @Test
-    void everySwitchIsTried() {
-        assertThat(SEEDS.keySet()).containsExactlyInAnyOrderElementsOf(Hunt.ofMirrors());
+    void everyMirrorRuleHasCounterexample() {
+        assertThat(VIOLATING_SEEDS.keySet()).containsExactlyInAnyOrderElementsOf(CounterexampleSearch.mirrorRules());
     }
 }

@@ -2,7 +2,7 @@ package dev.belay.explore;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Set;
@@ -18,7 +18,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** The fixed part of the search at level SYSTEM. */
 class PairExplorerTest {
-    private static final int LENGTH = 1000;
+    private static final int WALK_STEPS = 1000;
 
     @ParameterizedTest
     @CsvSource({
@@ -26,8 +26,8 @@ class PairExplorerTest {
         "RAISING, 0, 7", "RAISING, 1, 3", "RAISING, 2, 1",
         "PARTED, 0, 4", "PARTED, 1, 3", "PARTED, 2, 1"
     })
-    void noShortOrderOfEventsBreaksALaw(Beginning beginning, int faults, int depth) {
-        noOrderOfEventsBreaksALaw(beginning, faults, depth);
+    void shallowExhaustiveSearchFindsNoViolation(InitialState initialState, int maxFaults, int depth) {
+        exhaustiveSearchFindsNoViolation(initialState, maxFaults, depth);
     }
 
     @Tag("explorer")
@@ -37,35 +37,35 @@ class PairExplorerTest {
         "RAISING, 0, 9", "RAISING, 1, 4", "RAISING, 2, 2",
         "PARTED, 0, 6", "PARTED, 1, 4", "PARTED, 2, 2"
     })
-    void noOrderOfEventsBreaksALaw(Beginning beginning, int faults, int depth) {
+    void exhaustiveSearchFindsNoViolation(InitialState initialState, int maxFaults, int depth) {
         var result =
-                new BreadthFirst(depth, 200_000, _ -> {})
-                        .run(Setup.of(2, 1, Level.SYSTEM, Set.of()).coarse(), beginning, faults);
+                new BreadthFirstSearch(depth, 200_000, _ -> {})
+                        .run(WorldConfig.of(2, 1, ProtectionLevel.SYSTEM, Set.of()).withCoarseTicks(), initialState, maxFaults);
         assertThat(result.violation()).isEmpty();
         assertThat(result.complete()).isTrue();
     }
 
     /** They are worth their time only if they get that far. */
     @Test
-    void randomRunsReachLockstepAndLeaveItEachWayAndBreakNoLaw() {
-        var taken = new TreeSet<String>();
+    void randomWalksCoverLockstepTransitionsWithoutViolation() {
+        var observedTransitions = new TreeSet<String>();
         LongStream.range(0, 50)
                 .forEach(seed -> {
-                    var setup =
-                            Setup.of(
+                    var config =
+                            WorldConfig.of(
                                     2 + (int) (seed % 3),
                                     1 + (int) (seed % 2),
-                                    Level.SYSTEM,
+                                    ProtectionLevel.SYSTEM,
                                     Set.of());
-                    var walk = new RandomWalk(setup.with(seed % 5 > 0, false), seed);
-                    assertThat(walk.run(LENGTH)).as("seed " + seed).isEmpty();
-                    taken.addAll(walk.transitions());
+                    var walk = new RandomWalk(config.withHardware(seed % 5 > 0, false), seed);
+                    assertThat(walk.run(WALK_STEPS)).as("seed " + seed).isEmpty();
+                    observedTransitions.addAll(walk.transitions());
                 });
-        assertThat(taken)
+        assertThat(observedTransitions)
                 .contains(
-                        "Copying -LockstepReached-> Lockstep",
-                        "Copying -PairEnded-> GoingSolo",
-                        "Copying -PairEnded-> Running",
+                        "Syncing -LockstepReached-> Lockstep",
+                        "Syncing -PairAborted-> GoingSolo",
+                        "Syncing -PairAborted-> Running",
                         "Lockstep -SoloGranted-> GoingSolo",
                         "GoingSolo -SoloReached-> Running",
                         "GoingSolo -FailoverBegan-> FailingOver",
@@ -73,7 +73,7 @@ class PairExplorerTest {
     }
 
     /** Where a search found what breaks without the rule: its seed. */
-    private static final Map<Rule, Long> SEEDS =
+    private static final Map<Rule, Long> VIOLATING_SEEDS =
             Map.ofEntries(
                     Map.entry(Rule.HELD_FOR_THE_SECOND, 3L),
                     Map.entry(Rule.LEG_IN_AFTER_SYNC, 11L),
@@ -89,20 +89,20 @@ class PairExplorerTest {
                     Map.entry(Rule.LEASH_IN_LOCKSTEP, 106830L));
 
     static Stream<Arguments> rules() {
-        return WithoutARule.arguments(SEEDS);
+        return DisabledRuleRun.arguments(VIOLATING_SEEDS);
     }
 
     @ParameterizedTest
     @MethodSource("rules")
-    void withoutTheRuleALawBreaks(Rule rule, long seed) {
-        var without = WithoutARule.breaks(rule, seed, LENGTH);
-        assertThat(without.violation().healed()).isFalse();
-        without.replays();
+    void disablingRuleViolatesInvariant(Rule rule, long seed) {
+        var run = DisabledRuleRun.assertViolation(rule, seed, WALK_STEPS);
+        assertThat(run.violation().afterRepair()).isFalse();
+        run.assertReplayable();
     }
 
     @Test
-    void everySwitchIsTried() throws IOException {
-        assertThat(WithoutARule.notShown(Level.SYSTEM, SEEDS.keySet()))
+    void everyRuleHasCounterexampleUnlessRedundant() throws IOException {
+        assertThat(DisabledRuleRun.rulesWithoutCounterexample(ProtectionLevel.SYSTEM, VIOLATING_SEEDS.keySet()))
                 .containsExactlyInAnyOrder(
                         // One that stands vouches for nobody, so that nobody vouches for it.
                         Rule.WOKEN_BY_THE_QUORUM,

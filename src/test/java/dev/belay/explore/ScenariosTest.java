@@ -16,41 +16,41 @@ import org.junit.jupiter.params.provider.ValueSource;
  * you keep it.
  */
 class ScenariosTest {
-    private static final Path FOLDER = Path.of("scenarios");
+    private static final Path SCENARIOS_DIRECTORY = Path.of("scenarios");
 
-    static List<Path> situations() throws IOException {
-        try (var folders = Files.list(FOLDER)) {
-            return folders.filter(Files::isDirectory).sorted().toList();
+    static List<Path> scenarios() throws IOException {
+        try (var directories = Files.list(SCENARIOS_DIRECTORY)) {
+            return directories.filter(Files::isDirectory).sorted().toList();
         }
     }
 
     @ParameterizedTest
-    @MethodSource("situations")
-    void goesAsItsLogSays(Path situation) throws IOException {
-        var log = Scenario.run(Files.readString(situation.resolve("steps")));
-        var expected = situation.resolve("expected.log");
-        if (!Files.exists(expected)) {
-            Files.writeString(expected, log);
+    @MethodSource("scenarios")
+    void producesExpectedLog(Path scenario) throws IOException {
+        var log = Scenario.run(Files.readString(scenario.resolve("steps")));
+        var expectedLogFile = scenario.resolve("expected.log");
+        if (!Files.exists(expectedLogFile)) {
+            Files.writeString(expectedLogFile, log);
         }
-        assertThat(log).isEqualTo(Files.readString(expected));
+        assertThat(log).isEqualTo(Files.readString(expectedLogFile));
         // What a situation takes away on purpose it names, and no other breaks a law.
-        boolean takesAway = Files.readString(situation.resolve("steps")).contains("off ");
-        assertThat(log.contains("BROKEN") && !takesAway).isFalse();
-        assertThat(Files.readString(situation.resolve("README.md"))).startsWith("# ");
+        boolean disablesRule = Files.readString(scenario.resolve("steps")).contains("off ");
+        assertThat(log.contains("BROKEN") && !disablesRule).isFalse();
+        assertThat(Files.readString(scenario.resolve("README.md"))).startsWith("# ");
     }
 
     /** So switching off one of the two breaks no law. */
     @ParameterizedTest
     @ValueSource(strings = {"off leash\n", "off gate\n"})
-    void eitherTheLeashOrTheGateIsEnoughForAServerThatIsCutOff(String off) throws IOException {
-        var steps = Files.readString(FOLDER.resolve("without-the-leash-and-the-gate/steps"));
+    void eitherWatchdogOrPacketFilterPreventsViolation(String disablingLine) throws IOException {
+        var steps = Files.readString(SCENARIOS_DIRECTORY.resolve("without-the-leash-and-the-gate/steps"));
         assertThat(Scenario.run(steps)).contains("BROKEN");
-        assertThat(steps).contains(off);
-        assertThat(Scenario.run(steps.replace(off, ""))).contains("every law held");
+        assertThat(steps).contains(disablingLine);
+        assertThat(Scenario.run(steps.replace(disablingLine, ""))).contains("every law held");
     }
 
     @Test
-    void thereAreManyOfThem() throws IOException {
-        assertThat(situations()).hasSizeGreaterThanOrEqualTo(40);
+    void findsAtLeastFortyScenarios() throws IOException {
+        assertThat(scenarios()).hasSizeGreaterThanOrEqualTo(40);
     }
 }

@@ -3,156 +3,156 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.lab.PartFault;
+import dev.belay.lab.ComponentFault;
 import dev.belay.programs.LibvirtServer;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** A VM from {@code virt-install} on alpha, and what its administrator does with it. */
-record AdoptedVm(Cluster cluster, String name, Guest guest) {
-    static AdoptedVm install(Cluster cluster, String name, Object directory, String options) {
+record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
+    static AdoptedVm install(ClusterDriver cluster, String name, Object directory, String options) {
         return new AdoptedVm(
                 cluster,
                 name,
-                new Guest(
+                new GuestClient(
                         new LibvirtServer(cluster.lab(), "alpha")
                                 .install(name, directory + "/" + name + ".qcow2", options)));
     }
 
-    LibvirtServer on(String server) {
+    LibvirtServer libvirtOn(String server) {
         return new LibvirtServer(cluster.lab(), server);
     }
 
     String virsh(String server, String command) {
-        return on(server).run("virsh -q " + command + " " + name);
+        return libvirtOn(server).run("virsh -q " + command + " " + name);
     }
 
-    String belay(String server, String command) {
-        return on(server).run(on(server).belay("vm " + command + " " + name));
+    String runBelay(String server, String command) {
+        return libvirtOn(server).run(libvirtOn(server).belayCommand("vm " + command + " " + name));
     }
 
-    String refusal(String server, String command) {
-        var result = on(server).attempt(on(server).belay("vm " + command + " " + name));
-        assertThat(result.ok()).as(result.output()).isFalse();
+    String runBelayExpectingFailure(String server, String command) {
+        var result = libvirtOn(server).tryRun(libvirtOn(server).belayCommand("vm " + command + " " + name));
+        assertThat(result.isSuccess()).as(result.output()).isFalse();
         return result.output();
     }
 
-    CopiedVm client() {
-        return new CopiedVm(cluster, name, guest);
+    MirroredVmDriver driver() {
+        return new MirroredVmDriver(cluster, name, guest);
     }
 
     void bootInLibvirt(String server) {
         virsh(server, "start");
-        cluster.awaitAnswer(guest);
+        cluster.awaitReachable(guest);
     }
 
     void shutDownInLibvirt(String server) {
         virsh(server, "shutdown");
-        await().atMost(Cluster.PATIENCE).until(() -> virsh(server, "domstate").equals("shut off"));
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> virsh(server, "domstate").equals("shut off"));
     }
 
     void start() {
-        belay("alpha", "start --wait");
+        runBelay("alpha", "start --wait");
         awaitProtected();
     }
 
     void awaitProtected() {
-        awaitShown("\"protection\":\"PROTECTED\"");
-        cluster.awaitAnswer(guest);
+        awaitJsonContains("\"protection\":\"PROTECTED\"");
+        cluster.awaitReachable(guest);
     }
 
-    void awaitShown(String text) {
-        await().atMost(Cluster.PATIENCE)
+    void awaitJsonContains(String text) {
+        await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> assertThat(cluster.vm(name).toString()).contains(text));
     }
 
     /** Does in libvirt what its administrator and old backup jobs may do to a running VM. */
-    void interfere() {
-        var server = on(cluster.server(name));
-        assertThat(server.attempt("virsh backup-begin " + name).output())
+    void interfereViaLibvirt() {
+        var server = libvirtOn(cluster.serverOf(name));
+        assertThat(server.tryRun("virsh backup-begin " + name).output())
                 .contains("error:", "block node");
-        client().goesOn(() ->
+        driver().assertUninterrupted(() ->
                 server.run(
                         "kill -KILL $(cat /run/libvirtd.pid); until libvirtd --daemon; do sleep 0.1; done; virsh domstate "
                                 + name));
         virsh(server.name(), "suspend");
-        awaitShown("virsh resume " + name);
+        awaitJsonContains("virsh resume " + name);
         virsh(server.name(), "resume");
         awaitProtected();
     }
 
     /** Migrates the VM while its administrator keeps resuming it on the source. */
     void migrate() {
-        var from = cluster.server(name);
-        var to = cluster.other(from);
-        var answers = new StringBuilder();
-        client().goesOn(() -> {
+        var from = cluster.serverOf(name);
+        var to = cluster.otherServer(from);
+        var virshOutput = new StringBuilder();
+        driver().assertUninterrupted(() -> {
             var isDone = new AtomicBoolean();
-            var resumes =
+            var resumeLoop =
                     CompletableFuture.runAsync(() -> {
                         while (!isDone.get()) {
-                            answers.append(
-                                    on(from).attempt(
+                            virshOutput.append(
+                                    libvirtOn(from).tryRun(
                                                     "yes resume %s | head -n 2000 | virsh 2>&1 | grep -oE 'already running|resumed|not finalized|still in use' | uniq"
                                                             .formatted(name))
                                             .output());
                         }
                     });
             try {
-                client().call("/move?to=" + to);
-                awaitShown("\"primary\":\"" + to);
+                driver().postAction("/move?to=" + to);
+                awaitJsonContains("\"primary\":\"" + to);
             } finally {
                 isDone.set(true);
-                resumes.join();
+                resumeLoop.join();
             }
         });
         awaitProtected();
         // Dropping the mirror may pause the guest earlier, when resuming it is harmless.
-        assertThat(answers)
+        assertThat(virshOutput)
                 .contains("already running")
                 .doesNotContainPattern("(?s)(not finalized|still in use).*resumed");
         assertThat(virsh(to, "domstate")).isEqualTo("running");
     }
 
     void cutPower() {
-        var server = cluster.server(name);
+        var server = cluster.serverOf(name);
         long epoch = cluster.epoch(name);
-        client().keepsLines(() -> {
+        driver().assertKeepsWrites(() -> {
             cluster.lab().kill(server);
-            cluster.awaitNewer(name, epoch, guest);
+            cluster.awaitNewerEpoch(name, epoch, guest);
         });
         cluster.lab().start(server);
         awaitProtected();
     }
 
     void failDisk() {
-        var server = cluster.server(name);
-        client().goesOn(() -> {
-            cluster.lab().fail(server, PartFault.DISK_ERROR);
-            awaitShown("\"primary\":\"" + cluster.other(server));
+        var server = cluster.serverOf(name);
+        driver().assertUninterrupted(() -> {
+            cluster.lab().fail(server, ComponentFault.DISK_ERROR);
+            awaitJsonContains("\"primary\":\"" + cluster.otherServer(server));
         });
         cluster.repair(server);
         awaitProtected();
     }
 
     /** Deletes it, and defines it on alpha from the file that Belay saves. */
-    void deleteAndDefine() {
-        var files = "/var/lib/libvirt/belay/" + virsh("alpha", "domuuid");
-        belay("alpha", "stop --wait");
-        cluster.delete(name);
-        await().atMost(Cluster.PATIENCE)
-                .until(() -> on("alpha").attempt("test ! -e " + files + ".claim").ok());
-        on("alpha").run("virsh define " + files + ".removed.xml");
+    void deleteAndRedefine() {
+        var pathPrefix = "/var/lib/libvirt/belay/" + virsh("alpha", "domuuid");
+        runBelay("alpha", "stop --wait");
+        cluster.deleteVm(name);
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> libvirtOn("alpha").tryRun("test ! -e " + pathPrefix + ".claim").isSuccess());
+        libvirtOn("alpha").run("virsh define " + pathPrefix + ".removed.xml");
     }
 
     /** Releases it on the server that never had its original files, and boots it there. */
     void releaseAndBoot() {
-        var content = guest.ask(8, "?");
-        belay("alpha", "stop --wait");
-        belay("bravo", "release");
+        var dataBeforeRelease = guest.request(8, "?");
+        runBelay("alpha", "stop --wait");
+        runBelay("bravo", "release");
         bootInLibvirt("bravo");
-        assertThat(guest.ask(8, "?")).isPresent().isEqualTo(content);
-        await().atMost(Cluster.PATIENCE)
-                .until(() -> !on("alpha").attempt("virsh domstate " + name).ok());
+        assertThat(guest.request(8, "?")).isPresent().isEqualTo(dataBeforeRelease);
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> !libvirtOn("alpha").tryRun("virsh domstate " + name).isSuccess());
     }
 }

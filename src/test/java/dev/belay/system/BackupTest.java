@@ -25,46 +25,46 @@ class BackupTest {
 
     @RegisterExtension static final LabExtension LAB = new LabExtension("backup");
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    void whatWasAcknowledgedBeforeIsInTheBackupAndNothingIsLeftOfAnOldOne(@TempDir Path folder)
+    void backupContainsAcknowledgedWritesAndOldBackupsArePruned(@TempDir Path directory)
             throws Exception {
-        try (var twin = Twin.raise(LAB.lab());
-                var writer = new Chatter(twin.address(), 8)) {
-            var server = twin.secondary();
-            for (int backup = 1; backup <= 2; backup++) {
-                long before = twin.append();
-                var last = save(folder);
-                assertThat(last.path("done").asBoolean()).as("%s", last).isTrue();
-                assertThat(last.path("server").asText()).isEqualTo(server);
-                assertThat(linesOf(Path.of(last.path("folder").asText()), "again" + backup))
-                        .isBetween(before, twin.append());
+        try (var lockstepVm = LockstepVmDriver.create(LAB.lab());
+                var writer = new ContinuousClient(lockstepVm.address(), 8)) {
+            var secondaryServer = lockstepVm.secondary();
+            for (int round = 1; round <= 2; round++) {
+                long linesBefore = lockstepVm.append();
+                var result = backUp(directory);
+                assertThat(result.path("done").asBoolean()).as("%s", result).isTrue();
+                assertThat(result.path("server").asText()).isEqualTo(secondaryServer);
+                assertThat(restoreAndCountLines(Path.of(result.path("folder").asText()), "again" + round))
+                        .isBetween(linesBefore, lockstepVm.append());
             }
-            assertThat(backups(folder))
+            assertThat(backupCount(directory))
                     .as("a restored VM that has run needs its backup no longer")
                     .isEqualTo(1);
             for (var vm : List.of("again1", "again2")) {
-                Api.call(LAB.lab(), "DELETE", "/api/v1/vms/" + vm + "?force=true", "");
-                await().atMost(Cluster.PATIENCE)
+                RawApi.call(LAB.lab(), "DELETE", "/api/v1/vms/" + vm + "?force=true", "");
+                await().atMost(ClusterDriver.TIMEOUT)
                         .ignoreExceptions()
                         .until(() -> LAB.lab().get("/api/v1/vms/" + vm).isEmpty());
             }
-            assertThat(save(folder).path("done").asBoolean()).isTrue();
-            assertThat(backups(folder)).isEqualTo(1);
+            assertThat(backUp(directory).path("done").asBoolean()).isTrue();
+            assertThat(backupCount(directory)).isEqualTo(1);
             assertThat(writer.finish()).isNotEmpty();
-            twin.assertFlawless();
-            twin.awaitLockstep();
+            lockstepVm.assertNoClientErrors();
+            lockstepVm.awaitLockstep();
         }
     }
 
-    private static long backups(Path folder) throws IOException {
-        try (var there = Files.list(folder)) {
-            return there.count();
+    private static long backupCount(Path directory) throws IOException {
+        try (var entries = Files.list(directory)) {
+            return entries.count();
         }
     }
 
-    private static ObjectNode save(Path folder) throws IOException, InterruptedException {
+    private static ObjectNode backUp(Path directory) throws IOException, InterruptedException {
         try (var client = HttpClient.newHttpClient()) {
             var request =
                     HttpRequest.newBuilder(
@@ -73,7 +73,7 @@ class BackupTest {
                                             .getFirst()
                                             .resolve(
                                                     "/api/v1/vms/%s/backup?keep=1&to=%s"
-                                                            .formatted(Twin.VM, folder)))
+                                                            .formatted(LockstepVmDriver.VM, directory)))
                             .POST(BodyPublishers.noBody())
                             .build();
             var lines = client.send(request, BodyHandlers.ofString()).body().lines().toList();
@@ -82,18 +82,18 @@ class BackupTest {
     }
 
     /** Those that a VM has which is made from the backup. */
-    private long linesOf(Path backup, String name) throws IOException {
+    private long restoreAndCountLines(Path backup, String name) throws IOException {
         var spec = (ObjectNode) JSON.readTree(backup.resolve("vm.json").toFile());
         var address = spec.path("nics").path(0).path("address").asText();
-        var other = address.replaceFirst("[0-9]+$", name.endsWith("1") ? "201" : "202");
+        var newAddress = address.replaceFirst("[0-9]+$", name.endsWith("1") ? "201" : "202");
         spec.put("name", name);
         spec.put("level", "restart");
-        spec.put("commandLine", spec.path("commandLine").asText().replace(address, other));
-        ((ObjectNode) spec.path("nics").path(0)).put("address", other).remove("mac");
-        var created = Api.call(LAB.lab(), "POST", "/api/v1/vms", spec.toString());
-        assertThat(created.status()).as(created.detail()).isEqualTo(201);
-        var guest = new Guest(other);
-        cluster.awaitAnswer(guest);
-        return guest.lines();
+        spec.put("commandLine", spec.path("commandLine").asText().replace(address, newAddress));
+        ((ObjectNode) spec.path("nics").path(0)).put("address", newAddress).remove("mac");
+        var response = RawApi.call(LAB.lab(), "POST", "/api/v1/vms", spec.toString());
+        assertThat(response.status()).as(response.errorText()).isEqualTo(201);
+        var guest = new GuestClient(newAddress);
+        cluster.awaitReachable(guest);
+        return guest.lineCount();
     }
 }

@@ -3,7 +3,7 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.chaos.Namespace;
+import dev.belay.chaos.NetworkNamespace;
 import dev.belay.lab.LabStatus;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
@@ -25,16 +25,16 @@ class BadInputTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension("badinput");
 
     /** On the cluster's own network: its traffic, the journal's, and the lifeline. */
-    private static final List<Integer> PORTS = List.of(7355, 7356, 7357);
+    private static final List<Integer> CLUSTER_PORTS = List.of(7355, 7356, 7357);
 
     /** The lifeline of what runs on a server. */
-    private static final int LEASHES = 7358;
+    private static final int REPLICA_LIVENESS_PORT = 7358;
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    void aMissingImageIsNamedWithTheServersThatLackIt() {
-        refused(
+    void rejectsMissingImageAndReportsItsPath() {
+        assertRejected(
                 """
                 {"name": "noimage", "memoryMiB": 64, "disks": [{"name": "root", "kind": "ephemeral", "image": "/no/such/image.qcow2"}]}
                 """,
@@ -43,10 +43,10 @@ class BadInputTest {
     }
 
     @Test
-    void anImageThatIsNoneIsRefused() throws IOException {
-        var image = Files.createDirectories(cluster.lab().sharedFolder()).resolve("garbage.qcow2");
+    void rejectsInvalidImage() throws IOException {
+        var image = Files.createDirectories(cluster.lab().sharedDirectory()).resolve("garbage.qcow2");
         Files.write(image, new byte[] {1, 2, 3});
-        refused(
+        assertRejected(
                 """
                 {"name": "badimage", "memoryMiB": 64, "disks": [{"name": "root", "kind": "shared", "path": "%s"}]}
                 """
@@ -57,52 +57,52 @@ class BadInputTest {
 
     /** Root may read everything but a folder and what is not there any more. */
     @Test
-    void anImageThatCannotBeReadIsRefused() throws IOException {
-        var folder = Files.createDirectories(cluster.lab().sharedFolder().resolve("folder.raw"));
-        refused(
+    void rejectsUnreadableImage() throws IOException {
+        var directory = Files.createDirectories(cluster.lab().sharedDirectory().resolve("folder.raw"));
+        assertRejected(
                 """
                 {"name": "unread", "memoryMiB": 64, "disks": [{"name": "root", "kind": "ephemeral", "image": "%s"}]}
                 """
-                        .formatted(folder),
+                        .formatted(directory),
                 422,
                 "folder.raw");
     }
 
     @Test
-    void ofTwoCreatesOfOneNameAtOnceAtTwoNodesExactlyOneWins() {
+    void acceptsOnlyOneOfConcurrentCreatesWithSameName() {
         for (int round = 1; round <= 5; round++) {
             var name = "race" + round;
             var spec = ControlPlaneLossTest.spec(name);
-            var creates =
+            var requests =
                     cluster.lab().apis().stream()
                             .map(api ->
                                     CompletableFuture.supplyAsync(
                                             () ->
-                                                    Api.call(
+                                                    RawApi.call(
                                                             api,
                                                             "POST",
                                                             "/api/v1/vms?start=false",
                                                             spec),
                                             Thread::startVirtualThread))
                             .toList();
-            var answers = creates.stream().map(create -> create.join().status()).sorted().toList();
-            assertThat(answers).containsExactly(201, 409, 409);
-            cluster.delete(name);
+            var statuses = requests.stream().map(request -> request.join().status()).sorted().toList();
+            assertThat(statuses).containsExactly(201, 409, 409);
+            cluster.deleteVm(name);
         }
     }
 
     @Test
-    void unknownFieldsZeroMemoryAndOddNamesAreRefusedByName() {
-        var good = ControlPlaneLossTest.spec("odd");
-        refused(good.replace("\"cpus\"", "\"memroy\": 1, \"cpus\""), 422, "memroy");
-        refused(good.replace("\"memoryMiB\": 64", "\"memoryMiB\": 0"), 422, "memoryMiB");
-        refused(good.replace("\"odd\"", "\"../etc\""), 422, "name");
+    void rejectsUnknownFieldZeroMemoryAndInvalidName() {
+        var validSpec = ControlPlaneLossTest.spec("odd");
+        assertRejected(validSpec.replace("\"cpus\"", "\"memroy\": 1, \"cpus\""), 422, "memroy");
+        assertRejected(validSpec.replace("\"memoryMiB\": 64", "\"memoryMiB\": 0"), 422, "memoryMiB");
+        assertRejected(validSpec.replace("\"odd\"", "\"../etc\""), 422, "name");
     }
 
     @Test
-    void aNameThatIsTakenIsRefused() {
+    void rejectsDuplicateName() {
         assertThat(
-                        Api.call(
+                        RawApi.call(
                                         cluster.lab(),
                                         "POST",
                                         "/api/v1/vms?start=false",
@@ -110,21 +110,21 @@ class BadInputTest {
                                 .status())
                 .isEqualTo(201);
         for (var api : cluster.lab().apis()) {
-            var again =
-                    Api.call(
+            var response =
+                    RawApi.call(
                             api,
                             "POST",
                             "/api/v1/vms?start=false",
                             ControlPlaneLossTest.spec("taken"));
-            assertThat(again.status()).isEqualTo(409);
-            assertThat(again.detail()).contains("taken");
+            assertThat(response.status()).isEqualTo(409);
+            assertThat(response.errorText()).contains("taken");
         }
-        cluster.delete("taken");
+        cluster.deleteVm("taken");
     }
 
     @Test
-    void aVmThatIsLargerThanEveryServerIsRefused() {
-        refused(
+    void rejectsVmLargerThanEveryServer() {
+        assertRejected(
                 ControlPlaneLossTest.spec("huge")
                         .replace("\"memoryMiB\": 64", "\"memoryMiB\": 4000000"),
                 422,
@@ -133,62 +133,62 @@ class BadInputTest {
 
     /** Each server has as much, but for what runs there. */
     @Test
-    void aVmThatFitsNowhereNowWaitsAndSaysWhy() {
+    void vmWaitsWithExplanationWhenNoServerHasFreeMemory() {
         for (var server : List.of("alpha", "bravo")) {
-            create(ControlPlaneLossTest.spec("on-" + server, server));
+            createVm(ControlPlaneLossTest.spec("on-" + server, server));
             cluster.awaitRunning("on-" + server);
         }
-        var whole =
+        var totalMemoryMiB =
                 cluster.lab().get("/api/v1/servers/alpha").orElseThrow().path("memoryMiB").asInt();
-        create(
+        createVm(
                 ControlPlaneLossTest.spec("large")
-                        .replace("\"memoryMiB\": 64", "\"memoryMiB\": " + whole));
-        await().atMost(Cluster.PATIENCE)
+                        .replace("\"memoryMiB\": 64", "\"memoryMiB\": " + totalMemoryMiB));
+        await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> {
                     var vm = cluster.vm("large");
                     assertThat(vm.path("state").asText()).isEqualTo("Waiting");
                     assertThat(vm.path("explanation").asText())
-                            .contains(whole + " MiB needed", "alpha", "bravo");
+                            .contains(totalMemoryMiB + " MiB needed", "alpha", "bravo");
                 });
-        List.of("large", "on-alpha", "on-bravo").forEach(cluster::delete);
+        List.of("large", "on-alpha", "on-bravo").forEach(cluster::deleteVm);
     }
 
     @Test
-    void aMegabyteOfGarbageDoesNoHarm() throws Exception {
-        var guest = cluster.create("unharmed", TestVm.Disk.NONE);
-        var before = undisturbed();
+    void toleratesRandomBytesOnEveryPort() throws Exception {
+        var guest = cluster.createVm("unharmed", TestVm.Disk.NONE);
+        var stateBefore = captureState();
         for (var api : cluster.lab().apis()) {
-            throwGarbageAt(api.getHost(), api.getPort());
-            assertThat(answerTo("NONSENSE AND MORE OF IT\r\n\r\n", api.getHost(), api.getPort()))
+            sendGarbage(api.getHost(), api.getPort());
+            assertThat(sendRaw("NONSENSE AND MORE OF IT\r\n\r\n", api.getHost(), api.getPort()))
                     .startsWith("HTTP/1.1 4")
                     .contains("urn:belay:problem:", "\"hint\"");
         }
-        var thrown = new FutureTask<>(this::throwGarbageAtTheClustersPorts);
+        var sendTask = new FutureTask<>(this::sendGarbageToClusterPorts);
         // Of its own, as it moves to where only nodes are.
-        Thread.ofPlatform().daemon().start(thrown);
-        assertThat(thrown.get(Cluster.PATIENCE.toSeconds(), TimeUnit.SECONDS)).isTrue();
+        Thread.ofPlatform().daemon().start(sendTask);
+        assertThat(sendTask.get(ClusterDriver.TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
 
-        cluster.awaitAnswer(guest);
-        cluster.create("after", TestVm.Disk.NONE);
-        cluster.delete("after");
-        assertThat(undisturbed()).isEqualTo(before);
-        cluster.delete("unharmed");
+        cluster.awaitReachable(guest);
+        cluster.createVm("after", TestVm.Disk.NONE);
+        cluster.deleteVm("after");
+        assertThat(captureState()).isEqualTo(stateBefore);
+        cluster.deleteVm("unharmed");
     }
 
     /** Says whether each took a connection. */
-    private boolean throwGarbageAtTheClustersPorts() throws IOException {
-        assertThat(Namespace.enter(cluster.lab().namespace("witness"))).isTrue();
+    private boolean sendGarbageToClusterPorts() throws IOException {
+        assertThat(NetworkNamespace.enter(cluster.lab().namespace("witness"))).isTrue();
         for (var node : cluster.lab().nodes()) {
-            for (var port : PORTS) {
-                throwGarbageAt(cluster.lab().clusterAddress(node), port);
+            for (var port : CLUSTER_PORTS) {
+                sendGarbage(cluster.lab().clusterAddress(node), port);
             }
         }
-        throwGarbageAt(cluster.lab().clusterAddress(cluster.server("unharmed")), LEASHES);
+        sendGarbage(cluster.lab().clusterAddress(cluster.serverOf("unharmed")), REPLICA_LIVENESS_PORT);
         return true;
     }
 
     /** The cluster's ports close without an answer, before they have read all of it. */
-    private static void throwGarbageAt(String address, int port) throws IOException {
+    private static void sendGarbage(String address, int port) throws IOException {
         var garbage = new byte[1 << 20];
         new Random(port).nextBytes(garbage);
         try (var socket = new Socket(address, port)) {
@@ -196,41 +196,41 @@ class BadInputTest {
             try {
                 socket.getOutputStream().write(garbage);
                 socket.getInputStream().readNBytes(64);
-            } catch (IOException closedByTheNode) {
-                assertThat(closedByTheNode).isNotNull();
+            } catch (IOException e) {
+                assertThat(e).isNotNull();
             }
         }
     }
 
-    private static String answerTo(String words, String address, int port) throws IOException {
+    private static String sendRaw(String request, String address, int port) throws IOException {
         try (var socket = new Socket(address, port)) {
-            socket.setSoTimeout((int) Cluster.PATIENCE.toMillis());
-            socket.getOutputStream().write(words.getBytes(StandardCharsets.US_ASCII));
+            socket.setSoTimeout((int) ClusterDriver.TIMEOUT.toMillis());
+            socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
             return new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         }
     }
 
     /** Where the VM runs, since when, and the nodes' processes. */
-    private List<Object> undisturbed() {
+    private List<Object> captureState() {
         return List.of(
-                cluster.server("unharmed"),
+                cluster.serverOf("unharmed"),
                 cluster.epoch("unharmed"),
-                cluster.lab().status().nodes().stream().map(LabStatus.Node::jvm).toList());
+                cluster.lab().status().nodes().stream().map(LabStatus.Node::jvmPid).toList());
     }
 
-    private void create(String spec) {
-        assertThat(Api.call(cluster.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
+    private void createVm(String spec) {
+        assertThat(RawApi.call(cluster.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
     }
 
-    private void refused(String spec, int status, String named) {
-        var before = cluster.lab().get("/api/v1/vms").orElseThrow();
+    private void assertRejected(String spec, int status, String expectedDetail) {
+        var vmsBefore = cluster.lab().get("/api/v1/vms").orElseThrow();
         // A server that is busy may not say in time what it thinks of it.
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> {
-                    var answer = Api.call(cluster.lab(), "POST", "/api/v1/vms", spec);
-                    assertThat(answer.status()).as(String.valueOf(answer.body())).isEqualTo(status);
-                    assertThat(answer.detail()).contains(named);
+                    var response = RawApi.call(cluster.lab(), "POST", "/api/v1/vms", spec);
+                    assertThat(response.status()).as(String.valueOf(response.body())).isEqualTo(status);
+                    assertThat(response.errorText()).contains(expectedDetail);
                 });
-        assertThat(cluster.lab().get("/api/v1/vms").orElseThrow()).isEqualTo(before);
+        assertThat(cluster.lab().get("/api/v1/vms").orElseThrow()).isEqualTo(vmsBefore);
     }
 }

@@ -35,12 +35,12 @@ final class Browser implements AutoCloseable {
     static final String ENTER = "\uE007";
     static final String CTRL = "\uE009";
 
-    static final Path PICTURES = Path.of("target/pictures");
-    static final int DESK = 1280;
-    private static final int PHONE = 375;
+    static final Path SCREENSHOT_DIRECTORY = Path.of("target/pictures");
+    static final int DESKTOP_WIDTH = 1280;
+    private static final int PHONE_WIDTH = 375;
 
     /** Without these Chromium looks for its makers' hosts. */
-    private static final List<String> QUIET =
+    private static final List<String> CHROMIUM_FLAGS =
             List.of(
                     "--headless",
                     "--disable-gpu",
@@ -52,48 +52,48 @@ final class Browser implements AutoCloseable {
                     "--disable-component-update",
                     "--disable-sync");
 
-    private static final Duration PATIENCE = Duration.ofSeconds(90);
-    private static final Pattern PORT = Pattern.compile("successfully on port (\\d+)");
+    private static final Duration TIMEOUT = Duration.ofSeconds(90);
+    private static final Pattern DRIVER_PORT_PATTERN = Pattern.compile("successfully on port (\\d+)");
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final HttpClient client =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     private final Process driver;
-    private final String session;
+    private final String sessionUrl;
 
     /**
-     * @param folder takes all that the browser writes
+     * @param directory takes all that the browser writes
      */
-    Browser(Path folder) throws IOException {
-        var log = folder.resolve("driver.log");
+    Browser(Path directory) throws IOException {
+        var log = directory.resolve("driver.log");
         driver =
                 new ProcessBuilder("chromedriver", "--port=0")
                         .redirectErrorStream(true)
                         .redirectOutput(log.toFile())
                         .start();
         try {
-            var port =
-                    patiently()
+            var portMatches =
+                    poll()
                             .until(
-                                    () -> PORT.matcher(Files.readString(log)).results().toList(),
-                                    found -> !found.isEmpty());
-            var sessions = "http://127.0.0.1:%s/session".formatted(port.getFirst().group(1));
-            session = sessions + "/" + post(sessions, wishes(folder)).path("sessionId").asText();
+                                    () -> DRIVER_PORT_PATTERN.matcher(Files.readString(log)).results().toList(),
+                                    matches -> !matches.isEmpty());
+            var sessionsUrl = "http://127.0.0.1:%s/session".formatted(portMatches.getFirst().group(1));
+            sessionUrl = sessionsUrl + "/" + post(sessionsUrl, capabilities(directory)).path("sessionId").asText();
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
         }
     }
 
-    private static Object wishes(Path folder) throws IOException {
-        var words = new ArrayList<>(QUIET);
-        words.add("--user-data-dir=" + folder.resolve("profile"));
+    private static Object capabilities(Path directory) throws IOException {
+        var args = new ArrayList<>(CHROMIUM_FLAGS);
+        args.add("--user-data-dir=" + directory.resolve("profile"));
         if (Files.getOwner(Path.of("/proc/self")).getName().equals("root")) {
-            words.add("--no-sandbox"); // Chromium does not start for root otherwise.
+            args.add("--no-sandbox"); // Chromium does not start for root otherwise.
         }
         var program =
                 Stream.of(Objects.requireNonNull(System.getenv("PATH")).split(":"))
-                        .map(place -> Path.of(place, "chromium"))
+                        .map(pathEntry -> Path.of(pathEntry, "chromium"))
                         .filter(Files::isExecutable)
                         .findFirst()
                         .orElseThrow();
@@ -107,67 +107,67 @@ final class Browser implements AutoCloseable {
                                 "acceptInsecureCerts",
                                 true,
                                 "goog:chromeOptions",
-                                Map.of("binary", program.toString(), "args", words),
+                                Map.of("binary", program.toString(), "args", args),
                                 "goog:loggingPrefs",
                                 Map.of("browser", "SEVERE"))));
     }
 
-    private static ConditionFactory patiently() {
-        return await().atMost(PATIENCE).pollInterval(Duration.ofMillis(250)).ignoreExceptions();
+    private static ConditionFactory poll() {
+        return await().atMost(TIMEOUT).pollInterval(Duration.ofMillis(250)).ignoreExceptions();
     }
 
     /**
      * Loads a page anew, until its scripts have drawn something. Chromium drops all its requests
      * when another lab gives this machine an address.
      */
-    void open(URI address) {
-        patiently()
+    void open(URI url) {
+        poll()
                 .until(() -> {
-                    post(session + "/url", Map.of("url", "about:blank"));
-                    post(session + "/url", Map.of("url", address.toString()));
+                    post(sessionUrl + "/url", Map.of("url", "about:blank"));
+                    post(sessionUrl + "/url", Map.of("url", url.toString()));
                     return !text("header").isEmpty();
                 });
     }
 
     /** Tells what an expression of JavaScript is in the page. */
-    JsonNode value(String expression) {
+    JsonNode evaluate(String expression) {
         return post(
-                session + "/execute/sync",
+                sessionUrl + "/execute/sync",
                 Map.of("script", "return " + expression, "args", List.of()));
     }
 
     void awaitTrue(String expression) {
-        patiently().alias(expression).until(() -> value(expression).asBoolean());
+        poll().alias(expression).until(() -> evaluate(expression).asBoolean());
     }
 
     /** Tells what people can read in the first element that a selector of CSS finds. */
     String text(String selector) {
-        return value("document.querySelector(`%s`)?.innerText ?? ''".formatted(selector)).asText();
+        return evaluate("document.querySelector(`%s`)?.innerText ?? ''".formatted(selector)).asText();
     }
 
     void awaitText(String selector, String... parts) {
-        patiently().untilAsserted(() -> assertThat(text(selector)).as(selector).contains(parts));
+        poll().untilAsserted(() -> assertThat(text(selector)).as(selector).contains(parts));
     }
 
     /** Clicks the link, button or option that begins so, as soon as a mouse could. */
-    void click(String words) {
-        var path =
+    void click(String label) {
+        var xpath =
                 "(//dialog[@open] | //body[not(.//dialog[@open])])//*[self::a or self::button or self::option][starts-with(normalize-space(), '%s')]"
-                        .formatted(words);
-        patiently().untilAsserted(() -> post(element("xpath", path) + "/click", Map.of()));
+                        .formatted(label);
+        poll().untilAsserted(() -> post(findElementUrl("xpath", xpath) + "/click", Map.of()));
     }
 
     /** Types into the field of this name, instead of what it had. */
     void fill(String name, String text) {
-        var field =
-                patiently()
+        var fieldUrl =
+                poll()
                         .until(
                                 () ->
-                                        element(
+                                        findElementUrl(
                                                 "css selector",
                                                 ":is(input, textarea)[name='%s']".formatted(name)),
                                 Objects::nonNull);
-        post(field + "/click", Map.of());
+        post(fieldUrl + "/click", Map.of());
         press(CTRL, "a");
         type(text);
     }
@@ -179,77 +179,77 @@ final class Browser implements AutoCloseable {
 
     /** Presses keys together, and lets go of the last one first. */
     void press(String... keys) {
-        var moves =
+        var keyActions =
                 Stream.concat(
                                 Stream.of(keys).map(key -> Map.of("type", "keyDown", "value", key)),
                                 List.of(keys).reversed().stream()
                                         .map(key -> Map.of("type", "keyUp", "value", key)))
                         .toList();
         post(
-                session + "/actions",
-                Map.of("actions", List.of(Map.of("type", "key", "id", "keys", "actions", moves))));
+                sessionUrl + "/actions",
+                Map.of("actions", List.of(Map.of("type", "key", "id", "keys", "actions", keyActions))));
     }
 
     /** Follows a link or presses a button by Tab and Enter alone. */
-    void choose(String words) {
-        patiently()
+    void activateByKeyboard(String label) {
+        poll()
                 .pollInterval(Duration.ofMillis(10))
                 .until(() -> {
                     press(TAB);
-                    return text(":is(a, button):focus").startsWith(words);
+                    return text(":is(a, button):focus").startsWith(label);
                 });
         press(ENTER);
     }
 
     /** Gives the window a width in pixels, and lets its system be light or dark. */
-    void look(int width, String scheme) {
-        tools(
+    void emulateDisplay(int width, String colorScheme) {
+        sendDevToolsCommand(
                 "Emulation.setDeviceMetricsOverride",
                 Map.of("width", width, "height", 1000, "deviceScaleFactor", 1, "mobile", false));
-        tools(
+        sendDevToolsCommand(
                 "Emulation.setEmulatedMedia",
                 Map.of(
                         "features",
-                        List.of(Map.of("name", "prefers-color-scheme", "value", scheme))));
+                        List.of(Map.of("name", "prefers-color-scheme", "value", colorScheme))));
     }
 
     /** Lets requests to these addresses fail from now on, and no others. */
-    void block(String... patterns) {
-        tools("Network.enable", Map.of());
-        tools("Network.setBlockedURLs", Map.of("urls", List.of(patterns)));
+    void blockUrls(String... patterns) {
+        sendDevToolsCommand("Network.enable", Map.of());
+        sendDevToolsCommand("Network.setBlockedURLs", Map.of("urls", List.of(patterns)));
     }
 
-    byte[] picture() {
+    byte[] screenshot() {
         return Base64.getDecoder()
                 .decode(
-                        tools("Page.captureScreenshot", Map.of("captureBeyondViewport", true))
+                        sendDevToolsCommand("Page.captureScreenshot", Map.of("captureBeyondViewport", true))
                                 .path("data")
                                 .asText());
     }
 
     /** Tells what scripts have thrown since this was last asked. */
-    List<String> thrown() {
-        return post(session + "/se/log", Map.of("type", "browser"))
+    List<String> drainScriptErrors() {
+        return post(sessionUrl + "/se/log", Map.of("type", "browser"))
                 .valueStream()
                 .map(entry -> entry.path("message").asText())
                 .filter(message -> message.contains("Uncaught"))
                 .toList();
     }
 
-    private JsonNode tools(String command, Map<String, ?> parameters) {
-        return post(session + "/goog/cdp/execute", Map.of("cmd", command, "params", parameters));
+    private JsonNode sendDevToolsCommand(String command, Map<String, ?> parameters) {
+        return post(sessionUrl + "/goog/cdp/execute", Map.of("cmd", command, "params", parameters));
     }
 
-    private String element(String language, String query) {
-        var found = post(session + "/element", Map.of("using", language, "value", query));
-        return session + "/element/" + found.elements().next().asText();
+    private String findElementUrl(String strategy, String query) {
+        var reference = post(sessionUrl + "/element", Map.of("using", strategy, "value", query));
+        return sessionUrl + "/element/" + reference.elements().next().asText();
     }
 
-    private JsonNode post(String address, Object body) {
+    private JsonNode post(String url, Object body) {
         try {
             var request =
-                    HttpRequest.newBuilder(URI.create(address))
-                            .timeout(PATIENCE)
+                    HttpRequest.newBuilder(URI.create(url))
+                            .timeout(TIMEOUT)
                             .POST(BodyPublishers.ofString(JSON.writeValueAsString(body)))
                             .build();
             var response = client.send(request, BodyHandlers.ofString());
@@ -277,20 +277,20 @@ final class Browser implements AutoCloseable {
     }
 
     /** Presses a button, and confirms. */
-    void order(String label, String... fields) {
-        submit(label, fields);
-        patiently().untilAsserted(() -> assertThat(text("dialog[open]")).isEmpty());
+    void submitAndAwaitClose(String label, String... namesAndValues) {
+        submitDialog(label, namesAndValues);
+        poll().untilAsserted(() -> assertThat(text("dialog[open]")).isEmpty());
     }
 
     /** Takes pictures of the page as it is. In none may it be wider than its window. */
-    void photograph(String name) throws IOException {
-        Files.createDirectories(PICTURES);
-        for (int width : List.of(PHONE, DESK)) {
-            for (var scheme : List.of("dark", "light")) {
-                look(width, scheme);
-                var file = "%s-%d-%s.png".formatted(name, width, scheme);
-                Files.write(PICTURES.resolve(file), picture());
-                assertThat(value("document.documentElement.scrollWidth").asInt())
+    void saveScreenshots(String name) throws IOException {
+        Files.createDirectories(SCREENSHOT_DIRECTORY);
+        for (int width : List.of(PHONE_WIDTH, DESKTOP_WIDTH)) {
+            for (var colorScheme : List.of("dark", "light")) {
+                emulateDisplay(width, colorScheme);
+                var file = "%s-%d-%s.png".formatted(name, width, colorScheme);
+                Files.write(SCREENSHOT_DIRECTORY.resolve(file), screenshot());
+                assertThat(evaluate("document.documentElement.scrollWidth").asInt())
                         .as("the width of %s", file)
                         .isLessThanOrEqualTo(width);
             }
@@ -298,20 +298,20 @@ final class Browser implements AutoCloseable {
     }
 
     /** Chooses a file as in the browser's file dialog. */
-    void attach(Path file) {
-        patiently()
+    void attachFile(Path file) {
+        poll()
                 .untilAsserted(() ->
                         post(
-                                element("css selector", "[type=file]") + "/value",
+                                findElementUrl("css selector", "[type=file]") + "/value",
                                 Map.of("text", file.toString())));
     }
 
     /** Opens a dialog, fills in pairs of field name and text, and confirms. */
-    void submit(String label, String... fields) {
+    void submitDialog(String label, String... namesAndValues) {
         click(label + "…");
-        for (int k = 0; k < fields.length; k += 2) {
-            fill(fields[k], fields[k + 1]);
+        for (int k = 0; k < namesAndValues.length; k += 2) {
+            fill(namesAndValues[k], namesAndValues[k + 1]);
         }
-        post(element("css selector", "dialog .actions button") + "/click", Map.of());
+        post(findElementUrl("css selector", "dialog .actions button") + "/click", Map.of());
     }
 }

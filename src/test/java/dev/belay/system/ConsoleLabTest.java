@@ -27,7 +27,7 @@ class ConsoleLabTest {
     private static final String WITNESS = "witness";
 
     /** This counts the pixels that are not black on the guest's screen, as the page shows it. */
-    private static final String BRIGHT =
+    private static final String LIT_PIXEL_COUNT =
             """
             [...document.querySelectorAll('vm-screen > :not([hidden]) canvas')]
               .map((it) => it.getContext('2d').getImageData(0, 0, it.width, it.height).data)
@@ -39,115 +39,115 @@ class ConsoleLabTest {
             new LabExtension(
                     "console", options -> options.withSettings("belay.calm.cool-down = 1s"));
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     @SuppressWarnings("NullAway.Init") // Each test gets one before it begins.
     private Browser browser;
 
     @BeforeEach
     void openBrowser() throws IOException {
-        browser = new Browser(folder);
-        browser.look(Browser.DESK, "light");
+        browser = new Browser(directory);
+        browser.emulateDisplay(Browser.DESKTOP_WIDTH, "light");
     }
 
     @AfterEach
-    void leaveAsFound() throws IOException {
-        List<String> thrown;
-        try (var ending = browser) {
+    void cleanUp() throws IOException {
+        List<String> scriptErrors;
+        try (var browserToClose = browser) {
             Files.write(
-                    Files.createDirectories(Browser.PICTURES).resolve("last.png"),
-                    ending.picture());
-            thrown = ending.thrown();
+                    Files.createDirectories(Browser.SCREENSHOT_DIRECTORY).resolve("last.png"),
+                    browserToClose.screenshot());
+            scriptErrors = browserToClose.drainScriptErrors();
         }
         LAB.lab().nodes().forEach(LAB.lab()::start);
-        LAB.lab().awaitReady(Cluster.PATIENCE);
+        LAB.lab().awaitReady(ClusterDriver.TIMEOUT);
         for (var vm : LAB.lab().get("/api/v1/vms").orElseThrow()) {
-            cluster.delete(vm.path("name").asText());
+            cluster.deleteVm(vm.path("name").asText());
         }
-        assertThat(thrown).as("what the page's scripts threw").isEmpty();
+        assertThat(scriptErrors).as("what the page's scripts threw").isEmpty();
     }
 
     @Test
-    void aVmIsCreatedSurvivesItsServerAndIsTypedInto() throws IOException {
+    void createdVmAcceptsKeyboardInputBeforeAndAfterFailover() throws IOException {
         open(WITNESS, "");
-        browser.choose("Create VM");
+        browser.activateByKeyboard("Create VM");
         browser.fill("name", "web");
         browser.fill("memory", "64M");
         browser.click("Image file on the servers");
-        browser.fill("image", shouter().toString());
+        browser.fill("image", writeEchoGuestImage().toString());
         browser.awaitTrue("document.querySelector('textarea').value.includes('memoryMiB: 64M')");
-        browser.photograph("new");
-        browser.choose("Create");
+        browser.saveScreenshots("new");
+        browser.activateByKeyboard("Create");
         browser.awaitText("h1", "web is protected");
-        var first = cluster.server("web");
-        var second = cluster.other(first);
+        var originalServer = cluster.serverOf("web");
+        var failoverServer = cluster.otherServer(originalServer);
 
-        browser.choose("Overview");
+        browser.activateByKeyboard("Overview");
         browser.awaitText("h1", "All VMs are running");
-        browser.photograph("overview");
-        browser.choose("What if");
-        browser.awaitText(".tabs", first);
-        browser.click(first);
+        browser.saveScreenshots("overview");
+        browser.activateByKeyboard("What if");
+        browser.awaitText(".tabs", originalServer);
+        browser.click(originalServer);
         browser.awaitText(
                 "main",
-                "If %s fails now, all VMs keep running or recover".formatted(first),
+                "If %s fails now, all VMs keep running or recover".formatted(originalServer),
                 "restarts");
-        browser.photograph("what-if");
+        browser.saveScreenshots("what-if");
 
         open(WITNESS, "#/vm/web");
-        browser.choose("Screen");
+        browser.activateByKeyboard("Screen");
         typeIntoScreen("before");
-        LAB.lab().kill(first);
-        browser.awaitText("main", "Running on server " + second);
+        LAB.lab().kill(originalServer);
+        browser.awaitText("main", "Running on server " + failoverServer);
         typeIntoScreen("after");
-        browser.order("Paste", "text", "Pa$$_1:");
-        await().atMost(Cluster.PATIENCE)
+        browser.submitAndAwaitClose("Paste", "text", "Pa$$_1:");
+        await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(Api.text(LAB.lab(), "/api/v1/vms/web/console"))
+                        assertThat(RawApi.getText(LAB.lab(), "/api/v1/vms/web/console"))
                                 .contains("PA$$_1:"));
         browser.click("Full screen");
         browser.awaitTrue("document.fullscreenElement?.localName === 'vm-screen'");
-        browser.value("document.exitFullscreen()");
-        long written = browser.value(BRIGHT).asLong();
-        browser.order("Ctrl-Alt-Del");
+        browser.evaluate("document.exitFullscreen()");
+        long litPixels = browser.evaluate(LIT_PIXEL_COUNT).asLong();
+        browser.submitAndAwaitClose("Ctrl-Alt-Del");
         // The firmware reboots, which clears the screen.
-        browser.awaitTrue(BRIGHT + " < " + (written - 500));
-        browser.photograph("screen");
+        browser.awaitTrue(LIT_PIXEL_COUNT + " < " + (litPixels - 500));
+        browser.saveScreenshots("screen");
 
-        browser.choose("web");
+        browser.activateByKeyboard("web");
         browser.awaitText(
                 ".failover",
-                "failed over from %s to %s".formatted(first, second),
+                "failed over from %s to %s".formatted(originalServer, failoverServer),
                 "s total",
                 "lease expired",
-                "running on " + second);
-        browser.photograph("vm");
-        browser.choose("Serial console");
+                "running on " + failoverServer);
+        browser.saveScreenshots("vm");
+        browser.activateByKeyboard("Serial console");
         browser.awaitText("vm-terminal", "AFTER");
-        browser.choose("Capture keyboard");
+        browser.activateByKeyboard("Capture keyboard");
         browser.type("<b>serial");
         browser.awaitText("vm-terminal", "<B>SERIAL");
         browser.press(Browser.CTRL, "]");
-        browser.photograph("terminal");
+        browser.saveScreenshots("terminal");
 
-        browser.choose("Overview");
-        browser.awaitText(".concerns", first, "What to do", "web");
-        browser.photograph("overview-lost");
-        browser.choose(second);
-        browser.awaitText("h1", second + " is up");
-        browser.photograph("server");
+        browser.activateByKeyboard("Overview");
+        browser.awaitText(".concerns", originalServer, "What to do", "web");
+        browser.saveScreenshots("overview-lost");
+        browser.activateByKeyboard(failoverServer);
+        browser.awaitText("h1", failoverServer + " is up");
+        browser.saveScreenshots("server");
     }
 
     @Test
-    void eachButtonDoesWhatItSays() throws IOException {
-        cluster.create("shop", TestVm.Disk.MIRRORED);
+    void buttonsPerformTheirActions() throws IOException {
+        cluster.createVm("shop", TestVm.Disk.MIRRORED);
         open(WITNESS, "#/vm/shop");
         browser.awaitText("h1", "shop is protected");
 
-        browser.order("Shut down");
-        awaitVm("/state", "Stopped");
+        browser.submitAndAwaitClose("Shut down");
+        awaitVmField("/state", "Stopped");
         browser.click("Serial console");
         browser.awaitText("vm-written", "BELAY-GUEST ENDING shop");
         browser.click("shop");
@@ -155,151 +155,151 @@ class ConsoleLabTest {
         browser.fill("memoryMiB", "<i>much");
         browser.click("Save");
         browser.awaitText("dialog .refusal", "memoryMiB", "<i>much");
-        browser.photograph("change");
+        browser.saveScreenshots("change");
         browser.fill("memoryMiB", "160M");
         browser.fill("description", "<img src=x>");
         browser.fill("tags", "prod, Büro");
         browser.click("Save");
         browser.awaitText("dl", "160 MiB", "<img src=x>", "Büro");
-        browser.order("Resize", "sizeMiB", "96M");
+        browser.submitAndAwaitClose("Resize", "sizeMiB", "96M");
         browser.awaitText("#devices", "mirrored, 96 MiB");
 
-        browser.order("Start");
+        browser.submitAndAwaitClose("Start");
         browser.awaitText("h1", "shop is protected");
-        var first = cluster.server("shop");
-        browser.order("Migrate");
-        browser.awaitText(".failover", "migrated from " + first, "s total");
+        var originalServer = cluster.serverOf("shop");
+        browser.submitAndAwaitClose("Migrate");
+        browser.awaitText(".failover", "migrated from " + originalServer, "s total");
         browser.click("Change protection level…");
         browser.click("system");
         browser.click("Save");
-        LAB.lab().awaitLockstep("shop", Cluster.PATIENCE);
-        browser.order("Switch over");
-        awaitVm("/primary", first);
+        LAB.lab().awaitLockstep("shop", ClusterDriver.TIMEOUT);
+        browser.submitAndAwaitClose("Switch over");
+        awaitVmField("/primary", originalServer);
 
-        browser.order("Shut down");
-        awaitVm("/state", "Stopped");
-        browser.order("Delete");
+        browser.submitAndAwaitClose("Shut down");
+        awaitVmField("/state", "Stopped");
+        browser.submitAndAwaitClose("Delete");
         browser.awaitText("h1", "shop not found");
         browser.click("Overview");
-        browser.click(first);
-        browser.order("Enter maintenance mode");
+        browser.click(originalServer);
+        browser.submitAndAwaitClose("Enter maintenance mode");
         browser.awaitText("h1", "maintenance");
-        browser.order("Exit maintenance mode");
-        browser.awaitText("h1", first + " is up");
+        browser.submitAndAwaitClose("Exit maintenance mode");
+        browser.awaitText("h1", originalServer + " is up");
     }
 
     /** For a page, an update is that its node ends and starts again. */
     @Test
-    void aPageOutlivesItsNodeAndLeadsToAnotherMeanwhile() throws IOException {
+    void pageSurvivesNodeRestartAndLinksToAnotherNode() throws IOException {
         open(WITNESS, "#/new");
         browser.fill("name", "half-typed");
 
-        LAB.lab().crashForGood(WITNESS);
+        LAB.lab().crashWithoutRestart(WITNESS);
         browser.awaitText(".old", "not responding", "another node");
         browser.awaitText("main.stale h1", "Last known");
-        browser.photograph("cut-off");
-        var elsewhere = browser.value("document.querySelector('.old a').href").asText();
+        browser.saveScreenshots("cut-off");
+        var alternateUrl = browser.evaluate("document.querySelector('.old a').href").asText();
         LAB.lab().start(WITNESS);
         browser.awaitTrue("!document.querySelector('.old') && !!document.querySelector('.new')");
 
-        assertThat(elsewhere).isEqualTo(LAB.lab().api("alpha") + "/#/new");
-        assertThat(browser.value("document.querySelector('textarea').value").asText())
+        assertThat(alternateUrl).isEqualTo(LAB.lab().api("alpha") + "/#/new");
+        assertThat(browser.evaluate("document.querySelector('textarea').value").asText())
                 .contains("name: half-typed");
         browser.click("Overview");
-        LAB.lab().vm(TestVm.of("later").withoutGuest());
+        LAB.lab().createVm(TestVm.of("later").withoutGuest());
         browser.awaitText(".map", "later");
     }
 
     /** A node that has just started may refuse a question, and then nothing changes for hours. */
     @Test
-    void aQuestionThatFailedIsAskedAgainThoughNothingChanges() {
-        browser.block("*/api/v1/overview");
+    void retriesFailedRequestEvenIfClusterDoesNotChange() {
+        browser.blockUrls("*/api/v1/overview");
         open(WITNESS, "");
 
         browser.awaitTrue(
                 "performance.getEntriesByType('resource').filter((it) => it.name.endsWith('/session')).length > 5");
-        browser.block();
+        browser.blockUrls();
 
         browser.awaitText(".map", "alpha");
     }
 
     @Test
-    void withManyTabsOpenAHungGuestIsShownAndCanBePoweredOff() throws IOException {
-        createShouter("hung");
+    void showsAndPowersOffHungGuestWithManyTabsOpen() throws IOException {
+        createEchoVm("hung");
         open(WITNESS, "#/vm/hung");
-        browser.value(
+        browser.evaluate(
                 "(window.tabs = Array.from({length: 7}, () => window.open(location.href, '', 'popup'))).length");
         browser.awaitTrue(
                 "tabs.every((tab) => tab.document.body.innerText.includes('hung is protected'))");
-        browser.order("Shut down");
+        browser.submitAndAwaitClose("Shut down");
         browser.awaitText("h1", "hung is shutting down");
-        browser.photograph("shutting-down");
-        browser.order("Power off");
+        browser.saveScreenshots("shutting-down");
+        browser.submitAndAwaitClose("Power off");
         browser.awaitTrue(
                 "tabs.every((tab) => tab.document.body.innerText.includes('hung is stopped'))");
     }
 
     @Test
-    void theCommandLineAttachesToTheSerialConsoleAndDetaches() throws IOException {
-        createShouter("serial");
+    void cliAttachesToSerialConsoleAndDetaches() throws IOException {
+        createEchoVm("serial");
         open(WITNESS, "#/vm/serial");
         browser.awaitText("h1", "serial is protected");
-        var output = folder.resolve("terminal.log");
+        var output = directory.resolve("terminal.log");
         var terminal =
                 Script.builder("../../belay", "vm", "terminal", "serial", "--lab", LAB.lab().name())
                         .redirectOutput(output.toFile())
                         .start();
         try (var keys = terminal.outputWriter()) {
             // The firmware discards input while it boots.
-            await().atMost(Cluster.PATIENCE)
+            await().atMost(ClusterDriver.TIMEOUT)
                     .pollInterval(Duration.ofSeconds(1))
                     .untilAsserted(() -> {
                         keys.append("hello").flush();
                         assertThat(output).content().containsSubsequence("Attached to", "HELLO");
                     });
             keys.append((char) 0x1d).flush(); // Ctrl-]
-            assertThat(terminal.onExit()).succeedsWithin(Cluster.PATIENCE);
+            assertThat(terminal.onExit()).succeedsWithin(ClusterDriver.TIMEOUT);
             assertThat(terminal.exitValue()).isZero();
         } finally {
             terminal.destroyForcibly();
         }
     }
 
-    private void createShouter(String name) throws IOException {
+    private void createEchoVm(String name) throws IOException {
         var spec =
                 """
                 {"name": "%s", "memoryMiB": 64, "disks": [{"name": "root", "kind": "mirrored", "image": "%s"}]}
                 """
-                        .formatted(name, shouter());
-        assertThat(Api.call(LAB.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
+                        .formatted(name, writeEchoGuestImage());
+        assertThat(RawApi.call(LAB.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
     }
 
     private void open(String node, String page) {
         browser.open(LAB.lab().api(node).resolve("/" + page));
     }
 
-    private void awaitVm(String field, String value) {
-        await().atMost(Cluster.PATIENCE)
+    private void awaitVmField(String field, String value) {
+        await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(
                         () -> assertThat(cluster.vm("shop").at(field).asText()).isEqualTo(value));
     }
 
     /** The guest tells on its serial line that it has the keys, and the picture shows them. */
-    private void typeIntoScreen(String word) {
+    private void typeIntoScreen(String text) {
         browser.awaitTrue("document.querySelector('vm-screen')?.dataset.state === 'connected'");
-        browser.choose("Capture keyboard");
+        browser.activateByKeyboard("Capture keyboard");
         // The firmware swallows what is typed while it boots.
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .pollInterval(Duration.ofSeconds(1))
                 .untilAsserted(() -> {
-                    browser.type(word);
-                    assertThat(Api.text(LAB.lab(), "/api/v1/vms/web/console"))
-                            .contains(word.toUpperCase(Locale.ROOT));
+                    browser.type(text);
+                    assertThat(RawApi.getText(LAB.lab(), "/api/v1/vms/web/console"))
+                            .contains(text.toUpperCase(Locale.ROOT));
                 });
-        browser.awaitTrue(BRIGHT + " > 0");
-        long before = browser.value(BRIGHT).asLong();
+        browser.awaitTrue(LIT_PIXEL_COUNT + " > 0");
+        long litPixels = browser.evaluate(LIT_PIXEL_COUNT).asLong();
         browser.type("m".repeat(20));
-        browser.awaitTrue(BRIGHT + " > " + (before + 500));
+        browser.awaitTrue(LIT_PIXEL_COUNT + " > " + (litPixels + 500));
         browser.press(Browser.CTRL, "]");
         assertThat(browser.text(":focus")).isEqualTo("Capture keyboard");
     }
@@ -308,7 +308,7 @@ class ConsoleLabTest {
      * Makes the image of a guest that takes letters from its keyboard and its serial line, and
      * writes them in capitals to that line and to its screen. No echo on the way would do that.
      */
-    private Path shouter() throws IOException {
+    private Path writeEchoGuestImage() throws IOException {
         var program =
                 HexFormat.of()
                         .parseHex(
@@ -324,6 +324,6 @@ class ConsoleLabTest {
         System.arraycopy(program, 0, image, 0, program.length);
         image[510] = 0x55;
         image[511] = (byte) 0xaa;
-        return Files.write(folder.resolve("shouter.img"), image);
+        return Files.write(directory.resolve("shouter.img"), image);
     }
 }

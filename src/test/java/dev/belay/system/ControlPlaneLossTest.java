@@ -23,19 +23,19 @@ class ControlPlaneLossTest {
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
     /** Longer than a lease, and than whoever waits it out. */
-    private static final Duration WIRE_IS_CUT = Duration.ofSeconds(6);
+    private static final Duration LINK_OUTAGE = Duration.ofSeconds(6);
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     /** The witness votes and is the arbiter of every VM. */
     @Test
-    void nothingHappensToAVmWhenTheWitnessAndArbiterDies() {
-        var guest = cluster.create("calm", TestVm.Disk.EPHEMERAL);
+    void vmKeepsRunningWhenCoordinatingWitnessFails() {
+        var guest = cluster.createVm("calm", TestVm.Disk.EPHEMERAL);
         var epoch = cluster.epoch("calm");
         var bootId = guest.bootId();
 
         cluster.lab().kill("witness");
-        awaitWrites("after the witness died");
+        awaitJournalWritable("after the witness died");
         assertThat(guest.bootId()).isEqualTo(bootId);
         assertThat(cluster.epoch("calm")).isEqualTo(epoch);
 
@@ -43,70 +43,70 @@ class ControlPlaneLossTest {
         ProcessHandle.of(cluster.lab().qemus("calm").getFirst().pid())
                 .orElseThrow()
                 .destroyForcibly();
-        cluster.awaitNewer("calm", epoch, guest);
+        cluster.awaitNewerEpoch("calm", epoch, guest);
         cluster.lab().start("witness");
-        cluster.lab().awaitReady(Cluster.PATIENCE);
-        cluster.delete("calm");
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
+        cluster.deleteVm("calm");
     }
 
     @Test
-    void aVmOutlivesTheJournalsLeader() {
-        var guest = cluster.create("led", TestVm.Disk.EPHEMERAL);
+    void vmSurvivesLossOfJournalLeader() {
+        var guest = cluster.createVm("led", TestVm.Disk.EPHEMERAL);
         var epoch = cluster.epoch("led");
         var bootId = guest.bootId();
         var leader = cluster.journalLeader();
-        boolean hit = leader.equals(cluster.server("led"));
+        boolean runsOnLeader = leader.equals(cluster.serverOf("led"));
 
         cluster.lab().kill(leader);
-        if (hit) {
-            cluster.awaitNewer("led", epoch, guest);
+        if (runsOnLeader) {
+            cluster.awaitNewerEpoch("led", epoch, guest);
         } else {
-            awaitWrites("after the journal's leader died");
+            awaitJournalWritable("after the journal's leader died");
             assertThat(guest.bootId())
                     .as("boot of a VM that did not run on the leader")
                     .isEqualTo(bootId);
         }
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> !cluster.journalLeader().equals(leader));
-        cluster.assertOneCopy("led");
+        cluster.assertSingleQemu("led");
         cluster.lab().start(leader);
-        cluster.lab().awaitReady(Cluster.PATIENCE);
-        cluster.delete("led");
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
+        cluster.deleteVm("led");
     }
 
     /** The one that does not lead has its lease renewed by way of the witness. */
     @Test
-    void aWireThatIsCutToTheJournalsLeaderCostsNoVm() {
+    void vmsKeepRunningWhenLinkToJournalLeaderIsCut() {
         var vms = List.of("here", "there");
         for (var vm : vms) {
-            cluster.lab().vm(TestVm.of(vm).withoutGuest());
+            cluster.lab().createVm(TestVm.of(vm).withoutGuest());
             cluster.awaitRunning(vm);
         }
-        assertThat(cluster.server("here")).isNotEqualTo(cluster.server("there"));
-        letAServerLead();
-        var running = qemus(vms);
+        assertThat(cluster.serverOf("here")).isNotEqualTo(cluster.serverOf("there"));
+        electServerAsLeader();
+        var initialQemus = qemus(vms);
 
         cluster.lab().cut("alpha", "bravo", Lab.Direction.BOTH);
-        await().during(WIRE_IS_CUT)
-                .atMost(Cluster.PATIENCE)
-                .untilAsserted(() -> assertThat(qemus(vms)).isEqualTo(running));
+        await().during(LINK_OUTAGE)
+                .atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() -> assertThat(qemus(vms)).isEqualTo(initialQemus));
         cluster.lab().heal("alpha");
-        cluster.lab().awaitReady(Cluster.PATIENCE);
-        assertThat(qemus(vms)).isEqualTo(running);
-        vms.forEach(cluster::delete);
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
+        assertThat(qemus(vms)).isEqualTo(initialQemus);
+        vms.forEach(cluster::deleteVm);
     }
 
     /** A busy witness may lead again as soon as it is back: then the same once more. */
-    private void letAServerLead() {
-        await().atMost(Cluster.PATIENCE.multipliedBy(3))
+    private void electServerAsLeader() {
+        await().atMost(ClusterDriver.TIMEOUT.multipliedBy(3))
                 .until(() -> {
                     cluster.lab().kill("witness");
-                    await().atMost(Cluster.PATIENCE)
+                    await().atMost(ClusterDriver.TIMEOUT)
                             .ignoreExceptions()
                             .until(() -> cluster.lab().servers().contains(cluster.journalLeader()));
                     cluster.lab().start("witness");
-                    cluster.lab().awaitReady(Cluster.PATIENCE);
+                    cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
                     return cluster.lab().servers().contains(cluster.journalLeader());
                 });
     }
@@ -116,28 +116,28 @@ class ControlPlaneLossTest {
     }
 
     @Test
-    void vmsStartByThemselvesAfterTheWholeClusterWasOff() {
-        var guest = cluster.create("phoenix", TestVm.Disk.SHARED);
+    void vmsRestartAfterClusterWidePowerCut() {
+        var guest = cluster.createVm("phoenix", TestVm.Disk.SHARED);
         assertThat(guest.append("before the power cut")).contains(1L);
         var epoch = cluster.epoch("phoenix");
 
         cluster.lab().nodes().forEach(cluster.lab()::kill);
         assertThat(cluster.lab().serversRunning("phoenix")).isEmpty();
         cluster.lab().nodes().forEach(cluster.lab()::start);
-        cluster.lab().awaitReady(Cluster.PATIENCE);
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
 
-        cluster.awaitNewer("phoenix", epoch, guest);
-        assertThat(guest.lines()).isEqualTo(1);
-        cluster.assertOneCopy("phoenix");
-        cluster.delete("phoenix");
+        cluster.awaitNewerEpoch("phoenix", epoch, guest);
+        assertThat(guest.lineCount()).isEqualTo(1);
+        cluster.assertSingleQemu("phoenix");
+        cluster.deleteVm("phoenix");
     }
 
     /** As with a UPS. The last server's guest would be killed if the others were gone before it. */
     @Test
-    void machinesThatShutDownTogetherKeepTheirVotesForTheLastGuest() {
-        var guest = cluster.create("last", TestVm.Disk.SHARED);
-        var server = cluster.server("last");
-        long before = ends(server);
+    void simultaneousShutdownKeepsQuorumUntilLastGuestStops() {
+        var guest = cluster.createVm("last", TestVm.Disk.SHARED);
+        var server = cluster.serverOf("last");
+        long shutdownsBefore = gracefulShutdownCount(server);
 
         CompletableFuture.allOf(
                         cluster.lab().nodes().stream()
@@ -148,15 +148,15 @@ class ControlPlaneLossTest {
                                 .toArray(CompletableFuture[]::new))
                 .join();
 
-        assertThat(ends(server)).as("goodbyes in order").isEqualTo(before + 1);
+        assertThat(gracefulShutdownCount(server)).as("goodbyes in order").isEqualTo(shutdownsBefore + 1);
         cluster.lab().nodes().forEach(cluster.lab()::start);
-        cluster.lab().awaitReady(Cluster.PATIENCE);
-        cluster.awaitAnswer(guest);
-        cluster.delete("last");
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
+        cluster.awaitReachable(guest);
+        cluster.deleteVm("last");
     }
 
     /** How often all that ran there had ended, and a majority knew it, before the node went. */
-    private long ends(String server) {
+    private long gracefulShutdownCount(String server) {
         try (var lines = Files.lines(cluster.lab().log(server))) {
             return lines.filter(line -> line.contains("no VMs are left")).count();
         } catch (IOException e) {
@@ -165,15 +165,15 @@ class ControlPlaneLossTest {
     }
 
     /** A decision goes through: a VM that no server can take is created, and removed again. */
-    private void awaitWrites(String when) {
-        await(when)
-                .atMost(Cluster.PATIENCE)
+    private void awaitJournalWritable(String alias) {
+        await(alias)
+                .atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() ->
-                        Api.call(cluster.lab(), "POST", "/api/v1/vms?start=false", spec("probe"))
+                        RawApi.call(cluster.lab(), "POST", "/api/v1/vms?start=false", spec("probe"))
                                         .status()
                                 == 201);
-        Api.call(cluster.lab(), "DELETE", "/api/v1/vms/probe", "");
+        RawApi.call(cluster.lab(), "DELETE", "/api/v1/vms/probe", "");
     }
 
     static String spec(String name) {

@@ -31,7 +31,7 @@ record DebianServer(Lab lab, String name, String address) {
                          "disks": [{"name": "root", "kind": "mirrored", "bus": "sata", "image": "%s"}],
                          "nics": [{"bridge": "br0", "model": "e1000e"}]}\
                         """
-                                .formatted(firmware, file("disk"))));
+                                .formatted(firmware, buildArtifact("disk"))));
     }
 
     /** Makes a VM of a backup, with an address of its own, and returns when it answers. */
@@ -42,11 +42,11 @@ record DebianServer(Lab lab, String name, String address) {
 
     private static DebianServer create(Lab lab, String name, JsonNode spec) {
         var vm =
-                lab.vm(
+                lab.createVm(
                         name,
                         address -> {
                             ((ObjectNode) spec.at("/nics/0"))
-                                    .put("mac", mac(address))
+                                    .put("mac", macFor(address))
                                     .put("address", address);
                             return ((ObjectNode) spec).put("name", name);
                         });
@@ -56,13 +56,13 @@ record DebianServer(Lab lab, String name, String address) {
     }
 
     /** The guest takes its address from its MAC. */
-    static String mac(String address) {
+    static String macFor(String address) {
         return Arrays.stream(address.split("\\.", -1))
-                .map(part -> "%02x".formatted(Integer.parseInt(part)))
+                .map(octet -> "%02x".formatted(Integer.parseInt(octet)))
                 .collect(Collectors.joining(":", "52:54:", ""));
     }
 
-    static Path file(String name) {
+    static Path buildArtifact(String name) {
         return Path.of(
                 Objects.requireNonNull(
                         System.getenv("BELAY_GUEST_SERVER"),
@@ -70,21 +70,21 @@ record DebianServer(Lab lab, String name, String address) {
                 name);
     }
 
-    Guest guest() {
-        return new Guest(address);
+    GuestClient guest() {
+        return new GuestClient(address);
     }
 
     void awaitBoot() {
-        await().atMost(DebianGuest.BOOT).until(guest()::answers);
-        await().atMost(DebianGuest.BOOT).until(() -> begin("true").waitFor() == 0);
+        await().atMost(DebianGuest.BOOT_TIMEOUT).until(guest()::isReachable);
+        await().atMost(DebianGuest.BOOT_TIMEOUT).until(() -> startSsh("true").waitFor() == 0);
     }
 
     /** Waits until a second server has all that the VM needs. */
     void awaitProtected() {
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() -> {
-                    var vm = new Cluster(lab).vm(name);
+                    var vm = new ClusterDriver(lab).vm(name);
                     assertThat(vm.path("protection").asText())
                             .as("%s", vm.path("explanation"))
                             .isEqualTo("PROTECTED");
@@ -92,21 +92,21 @@ record DebianServer(Lab lab, String name, String address) {
     }
 
     /**
-     * @param what {@code /protect?level=system}, say
+     * @param actionPath {@code /protect?level=system}, say
      */
-    Api.Answer tell(String what) {
-        return Api.call(lab, "POST", "/api/v1/vms/" + name + what, "");
+    RawApi.Response postAction(String actionPath) {
+        return RawApi.call(lab, "POST", "/api/v1/vms/" + name + actionPath, "");
     }
 
     /** Runs a line of the shell as its root, and returns what that printed. */
-    String run(String line) throws IOException, InterruptedException {
-        var ssh = begin(line);
-        var said = new String(ssh.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        assertThat(ssh.waitFor()).as("%s: %s", line, said).isZero();
-        return said.strip();
+    String run(String command) throws IOException, InterruptedException {
+        var ssh = startSsh(command);
+        var output = new String(ssh.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        assertThat(ssh.waitFor()).as("%s: %s", command, output).isZero();
+        return output.strip();
     }
 
-    private Process begin(String line) {
+    private Process startSsh(String command) {
         try {
             return new ProcessBuilder(
                             "ssh",
@@ -114,7 +114,7 @@ record DebianServer(Lab lab, String name, String address) {
                             "-F",
                             "none",
                             "-i",
-                            file("key").toString(),
+                            buildArtifact("key").toString(),
                             "-oBatchMode=yes",
                             "-oStrictHostKeyChecking=no",
                             "-oUserKnownHostsFile=/dev/null",
@@ -122,7 +122,7 @@ record DebianServer(Lab lab, String name, String address) {
                             "-oConnectTimeout=60",
                             "-oServerAliveInterval=60",
                             "root@" + address,
-                            line)
+                            command)
                     .redirectErrorStream(true)
                     .start();
         } catch (IOException e) {
@@ -131,17 +131,17 @@ record DebianServer(Lab lab, String name, String address) {
     }
 
     /** Has the cluster plan backups, and returns the first one when it is whole. */
-    JsonNode backUp(Path folder) {
-        var plan = "/api/v1/vms/" + name + "/backup/plan";
-        var planned = Api.call(lab, "PUT", plan, "{\"to\": \"%s\"}".formatted(folder));
-        assertThat(planned.status()).as(planned.detail()).isEqualTo(200);
-        var tried =
-                await().atMost(Cluster.PATIENCE)
+    JsonNode backUp(Path directory) {
+        var planPath = "/api/v1/vms/" + name + "/backup/plan";
+        var planResponse = RawApi.call(lab, "PUT", planPath, "{\"to\": \"%s\"}".formatted(directory));
+        assertThat(planResponse.status()).as(planResponse.errorText()).isEqualTo(200);
+        var attempt =
+                await().atMost(ClusterDriver.TIMEOUT)
                         .until(
-                                () -> Api.call(lab, "GET", "/api/v1/backups", "").body().path(0),
-                                one -> one.hasNonNull("saved") || one.hasNonNull("failed"));
-        assertThat(tried.hasNonNull("saved")).as("%s", tried).isTrue();
-        assertThat(Api.call(lab, "DELETE", plan, "").status()).isEqualTo(200);
-        return tried.path("saved");
+                                () -> RawApi.call(lab, "GET", "/api/v1/backups", "").body().path(0),
+                                backup -> backup.hasNonNull("saved") || backup.hasNonNull("failed"));
+        assertThat(attempt.hasNonNull("saved")).as("%s", attempt).isTrue();
+        assertThat(RawApi.call(lab, "DELETE", planPath, "").status()).isEqualTo(200);
+        return attempt.path("saved");
     }
 }

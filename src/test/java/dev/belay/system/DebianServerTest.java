@@ -16,78 +16,78 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("guests")
 class DebianServerTest {
     /** Nothing writes to these files while the guest runs. */
-    private static final String SUM_OF_SYSTEM =
+    private static final String OS_CHECKSUM_COMMAND =
             "find /boot /usr/sbin -type f | sort | xargs cat | md5sum";
 
     @RegisterExtension static final LabExtension LAB = new LabExtension("debian");
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    void itWritesOnAtEachLevelAndItsBackupHasWhatItHadWritten(@TempDir Path folder)
+    void keepsWritesAcrossLevelChangesFailoverAndRestore(@TempDir Path directory)
             throws Exception {
-        var server = DebianServer.create(LAB.lab(), "files", "uefi");
+        var vm = DebianServer.create(LAB.lab(), "files", "uefi");
         assertThat(
-                        server.run(
+                        vm.run(
                                 "ls -d /sys/firmware/efi; readlink -f /sys/block/sda /sys/class/net/eth0/device/driver"))
                 .contains("/efi", "/ata1/", "/e1000e");
-        var system = server.run(SUM_OF_SYSTEM);
-        server.awaitProtected();
+        var osChecksum = vm.run(OS_CHECKSUM_COMMAND);
+        vm.awaitProtected();
 
-        try (var writer = new Chatter(server.address(), 8)) {
-            writer.awaitMore(20);
-            assertThat(server.tell("/protect?level=component").status()).isEqualTo(202);
-            moveAway(server);
-            writer.awaitMore(20);
+        try (var writer = new ContinuousClient(vm.address(), 8)) {
+            writer.awaitMoreReplies(20);
+            assertThat(vm.postAction("/protect?level=component").status()).isEqualTo(202);
+            migrate(vm);
+            writer.awaitMoreReplies(20);
 
-            assertThat(server.tell("/protect?level=system").status()).isEqualTo(202);
-            LAB.lab().awaitLockstep(server.name(), Cluster.PATIENCE);
-            long before = writer.count();
-            var backup = Path.of(server.backUp(folder).path("folder").asText());
-            long after = writer.count();
-            assertThat(after).as("it wrote meanwhile").isGreaterThan(before);
+            assertThat(vm.postAction("/protect?level=system").status()).isEqualTo(202);
+            LAB.lab().awaitLockstep(vm.name(), ClusterDriver.TIMEOUT);
+            long linesBefore = writer.replyCount();
+            var backup = Path.of(vm.backUp(directory).path("folder").asText());
+            long linesAfter = writer.replyCount();
+            assertThat(linesAfter).as("it wrote meanwhile").isGreaterThan(linesBefore);
 
-            LAB.lab().awaitLockstep(server.name(), Cluster.PATIENCE);
-            LAB.lab().kill(cluster.server(server.name()));
-            writer.awaitMore(20);
-            var acknowledged = writer.finish();
-            assertThat(acknowledged.getLast()).isEqualTo(Integer.toString(acknowledged.size()));
-            assertThat(server.guest().lines()).isEqualTo(acknowledged.size());
+            LAB.lab().awaitLockstep(vm.name(), ClusterDriver.TIMEOUT);
+            LAB.lab().kill(cluster.serverOf(vm.name()));
+            writer.awaitMoreReplies(20);
+            var replies = writer.finish();
+            assertThat(replies.getLast()).isEqualTo(Integer.toString(replies.size()));
+            assertThat(vm.guest().lineCount()).isEqualTo(replies.size());
 
-            var restored = DebianServer.restore(LAB.lab(), "again", backup);
-            long saved = restored.guest().lines();
-            assertThat(saved).isBetween(before, after);
-            assertThat(restored.run("md5sum </data/log"))
-                    .isEqualTo(server.run("head -n %d /data/log | md5sum".formatted(saved)));
-            assertThat(restored.run(SUM_OF_SYSTEM)).isEqualTo(system);
-            askItsAgent(restored);
+            var restoredVm = DebianServer.restore(LAB.lab(), "again", backup);
+            long restoredLines = restoredVm.guest().lineCount();
+            assertThat(restoredLines).isBetween(linesBefore, linesAfter);
+            assertThat(restoredVm.run("md5sum </data/log"))
+                    .isEqualTo(vm.run("head -n %d /data/log | md5sum".formatted(restoredLines)));
+            assertThat(restoredVm.run(OS_CHECKSUM_COMMAND)).isEqualTo(osChecksum);
+            checkGuestAgent(restoredVm);
         }
     }
 
     /** Its agent tells its address, and shuts it down when nothing listens to the power button. */
-    private void askItsAgent(DebianServer server) throws Exception {
+    private void checkGuestAgent(DebianServer vm) throws Exception {
         assertThat(
-                        Api.call(
+                        RawApi.call(
                                         LAB.lab(),
                                         "GET",
-                                        "/api/v1/vms/" + server.name() + "/addresses",
+                                        "/api/v1/vms/" + vm.name() + "/addresses",
                                         "")
                                 .body()
                                 .at("/0/addresses/0")
                                 .asText())
-                .isEqualTo(server.address());
-        server.run(
+                .isEqualTo(vm.address());
+        vm.run(
                 "echo HandlePowerKey=ignore >>/etc/systemd/logind.conf; systemctl restart systemd-logind");
-        assertThat(server.tell("/stop").status()).isEqualTo(202);
-        await().atMost(Cluster.PATIENCE)
-                .until(() -> cluster.vm(server.name()).path("state").asText().equals("Stopped"));
+        assertThat(vm.postAction("/stop").status()).isEqualTo(202);
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> cluster.vm(vm.name()).path("state").asText().equals("Stopped"));
     }
 
-    private void moveAway(DebianServer server) {
-        var other = cluster.other(cluster.server(server.name()));
-        var moved = server.tell("/move?to=" + other);
-        assertThat(moved.status()).as(moved.detail()).isEqualTo(202);
-        await().atMost(Cluster.PATIENCE).until(() -> cluster.server(server.name()).equals(other));
-        server.awaitProtected();
+    private void migrate(DebianServer vm) {
+        var target = cluster.otherServer(cluster.serverOf(vm.name()));
+        var response = vm.postAction("/move?to=" + target);
+        assertThat(response.status()).as(response.errorText()).isEqualTo(202);
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> cluster.serverOf(vm.name()).equals(target));
+        vm.awaitProtected();
     }
 }

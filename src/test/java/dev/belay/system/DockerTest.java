@@ -13,59 +13,59 @@ import org.junit.jupiter.api.Test;
 /** The image and the compose file, on a Docker engine that starts for them. */
 @Tag("packaging")
 class DockerTest {
-    private static final String ENGINE = "resources/docker-engine.sh";
-    private static final Path MADE = Path.of("target/docker-test").toAbsolutePath();
+    private static final String ENGINE_SCRIPT = "resources/docker-engine.sh";
+    private static final Path WORK_DIRECTORY = Path.of("target/docker-test").toAbsolutePath();
 
     @BeforeAll
-    static void buildTheImages() throws IOException {
-        Script.needAJavaThatCanBePacked();
-        remove(); // what a killed run has left
+    static void buildImages() throws IOException {
+        Script.assumeRelocatableJdk();
+        removeWorkDirectory(); // what a killed run has left
         Script.run(
                 "env",
-                "IMAGES=" + MADE,
-                ENGINE,
+                "IMAGES=" + WORK_DIRECTORY,
+                ENGINE_SCRIPT,
                 "--online",
-                MADE.resolve("engine").toString(),
+                WORK_DIRECTORY.resolve("engine").toString(),
                 "resources/docker/build.sh");
     }
 
     @AfterAll
-    static void remove() throws IOException {
-        Script.run("rm", "-rf", "--one-file-system", MADE.toString());
+    static void removeWorkDirectory() throws IOException {
+        Script.run("rm", "-rf", "--one-file-system", WORK_DIRECTORY.toString());
     }
 
     /** Fails if the script does, which stops at its first failed check. */
     private static String run(String script) throws IOException {
         return Script.run(
                 "env",
-                "IMAGES=" + MADE,
-                ENGINE,
-                MADE.resolve("engine").toString(),
+                "IMAGES=" + WORK_DIRECTORY,
+                ENGINE_SCRIPT,
+                WORK_DIRECTORY.resolve("engine").toString(),
                 "resources/docker/" + script);
     }
 
     @Test
-    void aContainerFailsLikeAMachine() throws IOException {
+    void containerFailureIsHandledLikeMachineFailure() throws IOException {
         run("failures.sh");
     }
 
     @Test
-    void aCaptureOfTheClusterNetworkShowsNoGuestDataOrSecret() throws IOException {
+    void capturedClusterTrafficContainsNoGuestDataOrSecrets() throws IOException {
         run("capture.sh");
     }
 
     @Test
-    void containersJoinTheEncryptedClusterOfAPackagedNode() throws IOException {
+    void containersJoinEncryptedClusterCreatedByPackageInstall() throws IOException {
         run("join.sh");
     }
 
     @Test
-    void aVmKeepsRunningWhileContainersOfTheLastReleaseAreUpdated() throws IOException {
+    void vmKeepsRunningWhileContainersAreUpdatedFromLastRelease() throws IOException {
         run("update.sh");
     }
 
     @Test
-    void withoutTheCapabilitiesForConfinementVmsRunAndDoctorNamesThem() throws IOException {
+    void vmsRunUnconfinedAndDoctorListsMissingCapabilities() throws IOException {
         assertThat(run("unconfined.sh"))
                 .contains(
                         "missing capabilities: DAC_OVERRIDE, KILL, SETGID, SETPCAP, SETUID",
@@ -74,11 +74,11 @@ class DockerTest {
 
     /** Docker drops what bridges forward, and has a place for the machine's own rules. */
     @Test
-    void clientsHearAVmThroughDockersFirewall() throws IOException {
-        var shown =
+    void clientsReachVmThroughDockerFirewall() throws IOException {
+        var output =
                 Script.run(
-                        ENGINE,
-                        MADE.resolve("firewall").toString(),
+                        ENGINE_SCRIPT,
+                        WORK_DIRECTORY.resolve("firewall").toString(),
                         """
                         # Another machine, by a port of br0. Its process is $other then.
                         connect() { # <port> <address>
@@ -112,9 +112,9 @@ class DockerTest {
                         await_vm
                         echo "the client hears the VM"
                         """
-                                .formatted(UnitsTest.firewall()));
+                                .formatted(SystemdUnitsTest.firewallCommand()));
 
-        assumeThat(shown).doesNotContain("nothing filters bridges here");
-        assertThat(shown).contains("the client hears the VM");
+        assumeThat(output).doesNotContain("nothing filters bridges here");
+        assertThat(output).contains("the client hears the VM");
     }
 }

@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** What the documents point to is there: pages, their headings, files, and tests. */
 class DocumentsTest {
     private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
-    private static final Pattern TEST = Pattern.compile("`(\\w+Test)\\b");
+    private static final Pattern TEST_REFERENCE = Pattern.compile("`(\\w+Test)\\b");
 
     static List<Path> documents() throws IOException {
         try (var pages = Files.walk(ROOT.resolve("docs"))) {
@@ -32,35 +32,35 @@ class DocumentsTest {
 
     @ParameterizedTest
     @MethodSource("documents")
-    void everyLinkLeadsSomewhere(Path document) throws IOException {
-        Links.follow(document, ROOT);
+    void allLinksResolve(Path document) throws IOException {
+        LinkChecker.checkPage(document, ROOT);
     }
 
     /** Packages have no checkout beside the manual, so it takes along what it points to. */
     @Test
-    void theManualHasAllThatItLinksToWithIt(@TempDir Path folder) throws IOException {
-        var manual = folder.resolve("docs");
+    void packagedManualIncludesAllLinkTargets(@TempDir Path directory) throws IOException {
+        var manual = directory.resolve("docs");
         Script.run("../../deployment/package/manual.sh", manual.toString());
 
-        Links.followAll(manual);
+        LinkChecker.checkAllPages(manual);
     }
 
     @ParameterizedTest
     @MethodSource("documents")
-    void everyTestThatIsNamedIsThere(Path document) throws IOException {
-        var named = Links.found(TEST, document).stream().map(test -> test.group(1)).toList();
-        assertThat(tests()).containsAll(named);
+    void allMentionedTestsExist(Path document) throws IOException {
+        var mentionedTests = LinkChecker.findMatches(TEST_REFERENCE, document).stream().map(match -> match.group(1)).toList();
+        assertThat(testClassNames()).containsAll(mentionedTests);
     }
 
-    private static Stream<Path> files(Path folder) {
+    private static Stream<Path> files(Path directory) {
         try {
-            return Files.walk(folder);
+            return Files.walk(directory);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private static Set<String> tests() throws IOException {
+    private static Set<String> testClassNames() throws IOException {
         try (var modules = Files.list(ROOT)) {
             // Not all there is: builds may run in it.
             return Stream.concat(Stream.of(ROOT), modules)

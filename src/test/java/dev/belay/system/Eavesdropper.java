@@ -10,20 +10,20 @@ import java.util.regex.Pattern;
 
 /** Somebody at the switch between a lab's nodes, who hears all and may speak to each. */
 final class Eavesdropper {
-    private static final Pattern COUNTED = Pattern.compile("packets (\\d+) bytes");
-    private static final String ADDRESS = "10.90.%s.250/24";
+    private static final Pattern PACKET_COUNTER = Pattern.compile("packets (\\d+) bytes");
+    private static final String ADDRESS_FORMAT = "10.90.%s.250/24";
 
     private final Lab lab;
 
     Eavesdropper(Lab lab) {
         this.lab = lab;
-        var network = lab.clusterAddress("alpha").split("\\.")[2];
+        var subnetOctet = lab.clusterAddress("alpha").split("\\.")[2];
         assertThat(
-                        inSwitch(
+                        runInSwitch(
                                 "ip",
                                 "address",
                                 "replace",
-                                ADDRESS.formatted(network),
+                                ADDRESS_FORMAT.formatted(subnetOctet),
                                 "dev",
                                 "cluster"))
                 .isZero();
@@ -33,8 +33,8 @@ final class Eavesdropper {
      * Begins to count what nodes send each other, apart from what the tunnel encrypts. A kernel
      * that boots may also say (ICMP) that the tunnel is not there yet.
      */
-    void listen() throws IOException {
-        feed(
+    void startCounting() throws IOException {
+        loadRules(
                 """
                 add table bridge ear
                 delete table bridge ear
@@ -48,28 +48,28 @@ final class Eavesdropper {
                 """);
     }
 
-    long encrypted() throws IOException {
-        return counted("encrypted");
+    long encryptedPackets() throws IOException {
+        return packetCount("encrypted");
     }
 
-    long readable() throws IOException {
-        return counted("readable");
+    long plaintextPackets() throws IOException {
+        return packetCount("readable");
     }
 
-    private long counted(String comment) throws IOException {
-        var process = start("nft", "list", "table", "bridge", "ear");
+    private long packetCount(String ruleComment) throws IOException {
+        var process = startInSwitch("nft", "list", "table", "bridge", "ear");
         var rules = new String(process.getInputStream().readAllBytes());
         return rules.lines()
-                .filter(line -> line.contains('"' + comment + '"'))
-                .flatMap(line -> COUNTED.matcher(line).results())
-                .mapToLong(found -> Long.parseLong(found.group(1)))
+                .filter(line -> line.contains('"' + ruleComment + '"'))
+                .flatMap(line -> PACKET_COUNTER.matcher(line).results())
+                .mapToLong(match -> Long.parseLong(match.group(1)))
                 .findFirst()
                 .orElseThrow(() -> new AssertionError("no such counter in " + rules));
     }
 
     /** Whether a node's port answers a stranger on the cluster's network. */
-    boolean reaches(String node, int port) {
-        return inSwitch(
+    boolean canConnect(String node, int port) {
+        return runInSwitch(
                         "timeout",
                         "1",
                         "bash",
@@ -78,9 +78,9 @@ final class Eavesdropper {
                 == 0;
     }
 
-    private int inSwitch(String... command) {
+    private int runInSwitch(String... command) {
         try {
-            var process = start(command);
+            var process = startInSwitch(command);
             assertThat(process.waitFor(10, TimeUnit.SECONDS)).isTrue();
             return process.exitValue();
         } catch (IOException e) {
@@ -91,18 +91,18 @@ final class Eavesdropper {
         }
     }
 
-    private void feed(String rules) throws IOException {
-        var process = start("nft", "-f", "-");
+    private void loadRules(String rules) throws IOException {
+        var process = startInSwitch("nft", "-f", "-");
         try (var input = process.outputWriter()) {
             input.write(rules);
         }
-        var said = new String(process.getInputStream().readAllBytes());
-        assertThat(process.onExit().join().exitValue()).as(said).isZero();
+        var output = new String(process.getInputStream().readAllBytes());
+        assertThat(process.onExit().join().exitValue()).as(output).isZero();
     }
 
-    private Process start(String... command) throws IOException {
-        var all = new java.util.ArrayList<>(List.of("ip", "netns", "exec", lab.switchNamespace()));
-        all.addAll(List.of(command));
-        return new ProcessBuilder(all).redirectErrorStream(true).start();
+    private Process startInSwitch(String... command) throws IOException {
+        var args = new java.util.ArrayList<>(List.of("ip", "netns", "exec", lab.switchNamespace()));
+        args.addAll(List.of(command));
+        return new ProcessBuilder(args).redirectErrorStream(true).start();
     }
 }

@@ -20,10 +20,10 @@ class ElectionStallTest {
     private static final int ROUNDS = 3;
 
     @Test
-    void theWorstStallAndTwoRenewalsAreShorterThanTheLease() throws IOException {
+    void leaseOutlastsWorstStallPlusTwoRenewalIntervals() throws IOException {
         var defaults = ConfigFactory.parseResources("belay-defaults.conf").resolve();
         var lease = defaults.getDuration("belay.lease.duration");
-        var renewal = defaults.getDuration("belay.lease.renew-interval");
+        var renewInterval = defaults.getDuration("belay.lease.renew-interval");
 
         var report =
                 ElectionStalls.measure(
@@ -32,20 +32,20 @@ class ElectionStallTest {
                         defaults.getDuration("belay.journal.election-timeout-max"));
 
         assertThat(report.stalls()).hasSize(2 * ROUNDS);
-        var promised =
-                report.stalls().stream().filter(ElectionStalls.Stall::isMachineUsual).toList();
-        assertThat(promised)
+        var validStalls =
+                report.stalls().stream().filter(ElectionStalls.Stall::isHostResponsive).toList();
+        assertThat(validStalls)
                 .allSatisfy(stall -> {
-                    var needed = stall.worst().plus(renewal.multipliedBy(2));
-                    assertThat(needed)
+                    var requiredLease = stall.worst().plus(renewInterval.multipliedBy(2));
+                    assertThat(requiredLease)
                             .as(
                                     "%s and two renewals; the voters said:\n%s",
-                                    stall, String.join("\n", report.said()))
+                                    stall, String.join("\n", report.recentLogLines()))
                             .isLessThan(lease);
                 });
-        assumeThat(promised)
+        assumeThat(validStalls)
                 .as("of %s, those on a machine as promised for", report.stalls())
-                .extracting(ElectionStalls.Stall::loss)
-                .contains(ElectionStalls.Loss.values());
+                .extracting(ElectionStalls.Stall::fault)
+                .contains(ElectionStalls.LeaderFault.values());
     }
 }

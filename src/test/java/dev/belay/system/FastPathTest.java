@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.lab.Lab;
-import dev.belay.lab.PartFault;
+import dev.belay.lab.ComponentFault;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -22,55 +22,55 @@ class FastPathTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension("fast-path");
 
     private final Lab lab = LAB.lab();
-    private final Cluster cluster = new Cluster(lab);
+    private final ClusterDriver cluster = new ClusterDriver(lab);
 
     /** Returns the output of {@code belay vm …}, and its exit code. */
-    private String vm(String words) throws IOException {
+    private String runVmCommand(String args) throws IOException {
         return Script.run(
                 "sh",
                 "-c",
                 "../../belay vm $0 --api $1; echo exit $?",
-                words,
+                args,
                 lab.apis().getFirst().toString());
     }
 
     @Test
-    void itIsVerifiedBackedUpAndRestartedWhenItsDiskHangs(@TempDir Path backups)
+    void supportsVerifyAndBackupAndFailsOverWhenDiskHangs(@TempDir Path backups)
             throws IOException {
-        var created =
-                lab.vm(
+        var labVm =
+                lab.createVm(
                         TestVm.of(VM)
                                 .withLevel("COMPONENT")
                                 .withDisk(TestVm.Disk.MIRRORED)
                                 .withFastPath(true)
-                                .withAwait(Cluster.PATIENCE));
-        var copied = new CopiedVm(cluster, VM, new Guest(created.address()));
-        copied.awaitMirrored();
-        var server = cluster.server(VM);
-        var mirror = cluster.other(server);
+                                .withBootTimeout(ClusterDriver.TIMEOUT));
+        var mirroredVm = new MirroredVmDriver(cluster, VM, new GuestClient(labVm.address()));
+        mirroredVm.awaitMirrored();
+        var server = cluster.serverOf(VM);
+        var mirrorServer = cluster.otherServer(server);
 
-        assertThat(vm("protect fast --level system")).contains("fastPath", "exit 1");
-        assertThat(vm("backup fast --to " + backups)).contains("on server " + mirror, "exit 0");
-        try (var copy =
+        assertThat(runVmCommand("protect fast --level system")).contains("fastPath", "exit 1");
+        assertThat(runVmCommand("backup fast --to " + backups)).contains("on server " + mirrorServer, "exit 0");
+        try (var mirrorDisk =
                 new RandomAccessFile(
-                        lab.disks(mirror).resolve("legs/fast/data.raw").toFile(), "rws")) {
-            copy.seek(copy.length() - (1 << 20));
-            copy.write(1);
+                        lab.disksDirectory(mirrorServer).resolve("legs/fast/data.raw").toFile(), "rws")) {
+            mirrorDisk.seek(mirrorDisk.length() - (1 << 20));
+            mirrorDisk.write(1);
         }
-        assertThat(vm("verify fast --no-repair")).contains("at least 512 bytes", "exit 1");
-        await().atMost(Cluster.PATIENCE)
-                .until(() -> vm("show fast").contains("The disk copies of fast differ"));
-        assertThat(vm("verify fast")).contains("Repaired from the copy on " + server, "exit 0");
-        copied.awaitMirrored();
-        assertThat(vm("verify fast")).contains("are identical", "exit 0");
+        assertThat(runVmCommand("verify fast --no-repair")).contains("at least 512 bytes", "exit 1");
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> runVmCommand("show fast").contains("The disk copies of fast differ"));
+        assertThat(runVmCommand("verify fast")).contains("Repaired from the copy on " + server, "exit 0");
+        mirroredVm.awaitMirrored();
+        assertThat(runVmCommand("verify fast")).contains("are identical", "exit 0");
 
         long epoch = cluster.epoch(VM);
-        copied.keepsLines(() -> {
-            lab.fail(server, PartFault.DISK_HANG);
-            cluster.awaitNewer(VM, epoch, copied.guest());
+        mirroredVm.assertKeepsWrites(() -> {
+            lab.fail(server, ComponentFault.DISK_HANG);
+            cluster.awaitNewerEpoch(VM, epoch, mirroredVm.guest());
         });
-        assertThat(cluster.server(VM)).isEqualTo(mirror);
-        assertThat(vm("backup fast --to " + backups)).contains("only from its mirror", "exit 1");
-        assertThat(vm("verify fast")).contains("both disk copies in sync", "exit 1");
+        assertThat(cluster.serverOf(VM)).isEqualTo(mirrorServer);
+        assertThat(runVmCommand("backup fast --to " + backups)).contains("only from its mirror", "exit 1");
+        assertThat(runVmCommand("verify fast")).contains("both disk copies in sync", "exit 1");
     }
 }

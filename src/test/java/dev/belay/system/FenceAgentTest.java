@@ -3,7 +3,7 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.lab.Fence;
+import dev.belay.lab.FenceBehavior;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabOptions;
 import dev.belay.lab.TestVm;
@@ -18,32 +18,32 @@ class FenceAgentTest {
 
     @Test
     @Tag("smoke")
-    void anAgentThatWorksIsBelievedAtOnceAndTheServerIsOff() {
-        try (var lab = lab(Fence.WORKS)) {
-            var cluster = new Cluster(lab);
-            var guest = cluster.create(VM, TestVm.Disk.SHARED);
-            var before = cluster.server(VM);
+    void workingAgentPowersServerOffAndConfirmsFencing() {
+        try (var lab = startLab(FenceBehavior.WORKS)) {
+            var cluster = new ClusterDriver(lab);
+            var guest = cluster.createVm(VM, TestVm.Disk.SHARED);
+            var originalServer = cluster.serverOf(VM);
             var epoch = cluster.epoch(VM);
-            try (var history = History.of(lab, VM, guest, TestVm.Disk.SHARED)) {
+            try (var history = VmHistoryChecker.start(lab, VM, guest, TestVm.Disk.SHARED)) {
                 // It lives, and runs the VM, when the agent comes.
-                lab.cut(before, Lab.Direction.BOTH);
-                cluster.awaitNewer(VM, epoch, guest);
+                lab.cut(originalServer, Lab.Direction.BOTH);
+                cluster.awaitNewerEpoch(VM, epoch, guest);
 
-                assertThat(report(cluster))
+                assertThat(failoverSteps(cluster))
                         .anyMatch(step -> step.contains("powered the server off"));
-                assertThat(lab.processIds(before)).isEmpty();
-                lab.heal(before);
-                lab.start(before);
-                lab.awaitReady(Cluster.PATIENCE);
+                assertThat(lab.processIds(originalServer)).isEmpty();
+                lab.heal(originalServer);
+                lab.start(originalServer);
+                lab.awaitReady(ClusterDriver.TIMEOUT);
                 history.check();
             }
         }
     }
 
     @Test
-    void anAgentThatHangsDelaysNothingAndTheReportSaysSo() {
-        try (var lab = lab(Fence.HANGS)) {
-            assertThat(reportOfAPowerCut(lab))
+    void fallsBackToLeaseExpiryWhenAgentHangs() {
+        try (var lab = startLab(FenceBehavior.HANGS)) {
+            assertThat(failoverStepsAfterPowerCut(lab))
                     .anyMatch(step ->
                             step.contains("lease expired")
                                     && step.contains("before any fence agent"));
@@ -51,9 +51,9 @@ class FenceAgentTest {
     }
 
     @Test
-    void anAgentThatIsMissingDelaysNothingAndTheReportSaysSo() {
-        try (var lab = lab(Fence.MISSING)) {
-            assertThat(reportOfAPowerCut(lab))
+    void fallsBackToLeaseExpiryWhenAgentIsMissing() {
+        try (var lab = startLab(FenceBehavior.MISSING)) {
+            assertThat(failoverStepsAfterPowerCut(lab))
                     .anyMatch(step ->
                             step.contains("lease expired")
                                     && step.contains("no-such-agent could not be run"));
@@ -65,54 +65,54 @@ class FenceAgentTest {
      * lasts. Nothing can be done about it, but afterwards everybody can see who was believed.
      */
     @Test
-    void anAgentThatLiesIsBelievedAndTheReportShowsIt() {
-        try (var lab = lab(Fence.LIES)) {
-            var cluster = new Cluster(lab);
-            var guest = cluster.create(VM, TestVm.Disk.EPHEMERAL);
-            var before = cluster.server(VM);
+    void falsePowerOffConfirmationIsTrustedAndReported() {
+        try (var lab = startLab(FenceBehavior.LIES)) {
+            var cluster = new ClusterDriver(lab);
+            var guest = cluster.createVm(VM, TestVm.Disk.EPHEMERAL);
+            var originalServer = cluster.serverOf(VM);
             var epoch = cluster.epoch(VM);
 
-            lab.cut(before, Lab.Direction.BOTH);
-            cluster.awaitNewer(VM, epoch, guest);
+            lab.cut(originalServer, Lab.Direction.BOTH);
+            cluster.awaitNewerEpoch(VM, epoch, guest);
 
-            assertThat(report(cluster))
+            assertThat(failoverSteps(cluster))
                     .anyMatch(step ->
-                            step.contains("fencing of " + before)
+                            step.contains("fencing of " + originalServer)
                                     && step.contains("powered the server off"));
             // It was not: its own leash has stopped the other copy.
-            assertThat(lab.processIds(before)).isNotEmpty();
-            await().atMost(Cluster.PATIENCE)
+            assertThat(lab.processIds(originalServer)).isNotEmpty();
+            await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(lab.runningQemus(VM))
                                     .extracting(Lab.Qemu::node)
-                                    .containsExactly(cluster.other(before)));
-            lab.heal(before);
-            lab.awaitReady(Cluster.PATIENCE);
-            cluster.assertOneCopy(VM);
+                                    .containsExactly(cluster.otherServer(originalServer)));
+            lab.heal(originalServer);
+            lab.awaitReady(ClusterDriver.TIMEOUT);
+            cluster.assertSingleQemu(VM);
         }
     }
 
-    private static Lab lab(Fence fence) {
+    private static Lab startLab(FenceBehavior behavior) {
         var options =
                 LabOptions.of("fence", 2, 1)
-                        .withPatience(Cluster.PATIENCE)
-                        .withFence(fence)
+                        .withStartupTimeout(ClusterDriver.TIMEOUT)
+                        .withFence(behavior)
                         .withSettings("belay.fencing.after-silence = 1s")
                         .boundToThisProcess();
         return Lab.up(options);
     }
 
-    private static List<String> reportOfAPowerCut(Lab lab) {
-        var cluster = new Cluster(lab);
-        var guest = cluster.create(VM, TestVm.Disk.EPHEMERAL);
+    private static List<String> failoverStepsAfterPowerCut(Lab lab) {
+        var cluster = new ClusterDriver(lab);
+        var guest = cluster.createVm(VM, TestVm.Disk.EPHEMERAL);
         var epoch = cluster.epoch(VM);
-        lab.kill(cluster.server(VM));
-        cluster.awaitNewer(VM, epoch, guest);
-        cluster.assertOneCopy(VM);
-        return report(cluster);
+        lab.kill(cluster.serverOf(VM));
+        cluster.awaitNewerEpoch(VM, epoch, guest);
+        cluster.assertSingleQemu(VM);
+        return failoverSteps(cluster);
     }
 
-    private static List<String> report(Cluster cluster) {
-        return cluster.steps(cluster.lastReport(VM));
+    private static List<String> failoverSteps(ClusterDriver cluster) {
+        return cluster.stepDescriptions(cluster.lastFailoverReport(VM));
     }
 }

@@ -13,8 +13,8 @@ import org.junit.jupiter.api.io.TempDir;
 class FenceContainerTest {
     private static final String SECRET = "fencing-secret-0123456789";
     private static final String TOKEN = "shared-token-0123456789";
-    private static final String FAILED = "exit 1";
-    private static final String SOCAT =
+    private static final String FAILURE_EXIT = "exit 1";
+    private static final String FAKE_SOCAT =
             """
             #!/bin/bash
             if [[ $* = *TCP4:* ]]; then
@@ -30,13 +30,13 @@ class FenceContainerTest {
 
     @BeforeEach
     void setUp() throws IOException {
-        Script.standIn(directory, "socat", SOCAT);
+        Script.installFake(directory, "socat", FAKE_SOCAT);
         Files.writeString(directory.resolve("secret"), SECRET + "\n");
         Files.writeString(directory.resolve("token"), TOKEN + "\n");
     }
 
     @Test
-    void aContainerIsPoweredOffWithoutSendingASecret() throws IOException {
+    void powersOffContainerWithoutSendingSecret() throws IOException {
         assertThat(run("agent status")).endsWith("exit 0");
         assertThat(run("agent off")).endsWith("exit 0");
         assertThat(run("agent status")).endsWith("exit 2");
@@ -45,17 +45,17 @@ class FenceContainerTest {
     }
 
     @Test
-    void aRecordedExchangeCannotBeReplayedToEitherSide() throws IOException {
+    void recordedExchangeCannotBeReplayedToEitherSide() throws IOException {
         assertThat(run("agent off")).endsWith("exit 0");
         Files.delete(directory.resolve("killed"));
 
         assertRefused("power answer <sent");
-        assertThat(run("PEER='cat received; cat >/dev/null' agent off")).endsWith(FAILED);
+        assertThat(run("PEER='cat received; cat >/dev/null' agent off")).endsWith(FAILURE_EXIT);
     }
 
     @Test
-    void anAlteredReplyDoesNotConfirmFencing() throws IOException {
-        assertThat(run("PEER='power answer | sed -u s/on$/off/' agent status")).endsWith(FAILED);
+    void alteredReplyDoesNotConfirmFencing() throws IOException {
+        assertThat(run("PEER='power answer | sed -u s/on$/off/' agent status")).endsWith(FAILURE_EXIT);
     }
 
     @Test
@@ -66,19 +66,19 @@ class FenceContainerTest {
     }
 
     @Test
-    void anEmptySecretAndOtherContainersAreRefused() throws IOException {
-        assertThat(run("BELAY_POWER=other agent off")).contains("unknown server").endsWith(FAILED);
-        assertThat(run(": >secret; agent off")).contains("at least 16").endsWith(FAILED);
+    void refusesEmptySecretAndOtherContainers() throws IOException {
+        assertThat(run("BELAY_POWER=other agent off")).contains("unknown server").endsWith(FAILURE_EXIT);
+        assertThat(run(": >secret; agent off")).contains("at least 16").endsWith(FAILURE_EXIT);
         assertRefused(
                 "echo off belay | BELAY_FENCE_SECRET_FILE= BELAY_TOKEN_FILE=secret power answer");
     }
 
     @Test
-    void theSharedTokenWorksOnlyUntilThereIsAFencingSecret() throws IOException {
-        var oldAgent = "echo off belay " + TOKEN + " | power answer";
-        assertRefused(oldAgent);
+    void acceptsSharedTokenOnlyIfNoFencingSecretIsSet() throws IOException {
+        var legacyRequest = "echo off belay " + TOKEN + " | power answer";
+        assertRefused(legacyRequest);
 
-        assertThat(run("unset BELAY_FENCE_SECRET_FILE; " + oldAgent)).startsWith("off");
+        assertThat(run("unset BELAY_FENCE_SECRET_FILE; " + legacyRequest)).startsWith("off");
         assertThat(run("unset BELAY_FENCE_SECRET_FILE; agent status")).endsWith("exit 2");
         assertThat(run("cat sent")).contains("status belay").doesNotContain(TOKEN);
     }

@@ -15,31 +15,31 @@ class FounderLossTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension("founder");
 
     @Test
-    void theOthersFoundAnotherCluster() throws IOException {
+    void remainingNodesFormNewClusterWhenFounderCrashes() throws IOException {
         var lab = LAB.lab();
-        lab.nodes().forEach(lab::crashForGood);
+        lab.nodes().forEach(lab::crashWithoutRestart);
         // The journal works, but nobody can join the founder.
-        onAllNodes(
+        runNftOnAllNodes(
                 "add table inet founder; add chain inet founder c { type filter hook input priority 0; }; add rule inet founder c tcp dport 7355 drop");
         lab.nodes().forEach(lab::start);
         var founder =
-                await().atMost(Cluster.PATIENCE)
-                        .until(FounderLossTest::founder, Optional::isPresent)
+                await().atMost(ClusterDriver.TIMEOUT)
+                        .until(FounderLossTest::findFounder, Optional::isPresent)
                         .orElseThrow();
 
-        lab.crashForGood(founder);
-        onAllNodes("delete table inet founder");
+        lab.crashWithoutRestart(founder);
+        runNftOnAllNodes("delete table inet founder");
 
         for (var node : lab.nodes()) {
             if (!node.equals(founder)) {
-                lab.awaitReady(node, Cluster.PATIENCE);
+                lab.awaitReady(node, ClusterDriver.TIMEOUT);
             }
         }
-        lab.vm(TestVm.of("web"));
-        new Cluster(lab).assertOneCopy("web");
+        lab.createVm(TestVm.of("web"));
+        new ClusterDriver(lab).assertSingleQemu("web");
     }
 
-    private static Optional<String> founder() {
+    private static Optional<String> findFounder() {
         return LAB.lab().nodes().stream()
                 .filter(node ->
                         LAB.lab().lastLogLines(node, 10_000).stream()
@@ -48,7 +48,7 @@ class FounderLossTest {
                 .findFirst();
     }
 
-    private static void onAllNodes(String rules) throws IOException {
+    private static void runNftOnAllNodes(String rules) throws IOException {
         for (var node : LAB.lab().nodes()) {
             Script.run("ip", "netns", "exec", LAB.lab().namespace(node), "nft", rules);
         }

@@ -20,13 +20,13 @@ import org.junit.jupiter.api.io.TempDir;
 /** What 0.3.0 stored: format 4, with incremental backups, snapshots and a TPM. */
 @Tag("update")
 @Tag("smoke")
-class FourthReleaseDataTest extends ReleasedCluster {
-    private static final Stored STORED = new Stored("0.3.0");
-    private static final Instant POWER_IS_BACK = Instant.parse("2026-12-31T01:00:00Z");
+class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
+    private static final Recording RECORDING = new Recording("0.3.0");
+    private static final Instant RESTART_TIME = Instant.parse("2026-12-31T01:00:00Z");
 
     // The cluster log has absolute paths below both directories.
     private static final Path LAB_HOME = Path.of("/var/tmp/belay-recording");
-    private static final Path SHARED = Path.of("/var/tmp/belay-0.3.0");
+    private static final Path SHARED_DIRECTORY = Path.of("/var/tmp/belay-0.3.0");
 
     @TempDir static Path directory;
 
@@ -34,71 +34,71 @@ class FourthReleaseDataTest extends ReleasedCluster {
     static final LabExtension LAB = new LabExtension("gold", FourthReleaseDataTest::options);
 
     FourthReleaseDataTest() {
-        super(LAB, STORED);
+        super(LAB, RECORDING);
     }
 
     private static LabOptions options(LabOptions options) {
         try {
-            Script.run("rm", "-rf", SHARED.toString());
-            Files.createDirectory(SHARED);
-            Script.run("tar", "xJf", "releases/0.3.0/backup.tar.xz", "-C", SHARED.toString());
+            Script.run("rm", "-rf", SHARED_DIRECTORY.toString());
+            Files.createDirectory(SHARED_DIRECTORY);
+            Script.run("tar", "xJf", "releases/0.3.0/backup.tar.xz", "-C", SHARED_DIRECTORY.toString());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        return STORED.unpack(options, directory)
+        return RECORDING.unpack(options, directory)
                 .withHome(LAB_HOME)
-                .withEnvironment(RecordedTime.environment(POWER_IS_BACK, directory));
+                .withEnvironment(RecordedTime.environment(RESTART_TIME, directory));
     }
 
     @AfterAll
     static void removeBackups() throws IOException {
-        Script.run("rm", "-rf", SHARED.resolve("backups").toString());
+        Script.run("rm", "-rf", SHARED_DIRECTORY.resolve("backups").toString());
     }
 
     @Test
-    void itListsTheSameBackupsSnapshotsAndDisks() {
-        awaitThat(() -> assertHolds(get("/api/v1/backups"), STORED.json("backups.json")));
+    void listsSameBackupsSnapshotsAndDisks() {
+        awaitThat(() -> assertContainsJson(get("/api/v1/backups"), RECORDING.json("backups.json")));
         awaitThat(
-                () -> assertHolds(get("/api/v1/vms/web/backups"), STORED.json("backups-web.json")));
+                () -> assertContainsJson(get("/api/v1/vms/web/backups"), RECORDING.json("backups-web.json")));
         // In the recorded lab, alpha could also read bravo's disk.
-        var twin = STORED.json("backups-twin.json");
-        ((ObjectNode) twin.path(0)).putArray("servers").add("bravo");
-        awaitThat(() -> assertHolds(get("/api/v1/vms/twin/backups"), twin));
+        var expectedBackups = RECORDING.json("backups-twin.json");
+        ((ObjectNode) expectedBackups.path(0)).putArray("servers").add("bravo");
+        awaitThat(() -> assertContainsJson(get("/api/v1/vms/twin/backups"), expectedBackups));
         for (var vm : List.of("web", "twin", "vault")) {
             awaitThat(() ->
-                    assertThat(filesOf(vm, get("/api/v1/disks")))
+                    assertThat(describeDiskFiles(vm, get("/api/v1/disks")))
                             .isNotEmpty()
-                            .isEqualTo(filesOf(vm, STORED.json("files.json"))));
+                            .isEqualTo(describeDiskFiles(vm, RECORDING.json("files.json"))));
         }
     }
 
     @Test
     @Order(Order.DEFAULT + 3)
-    void theImportedVmUnsealsItsTpmSecret() {
+    void importedVmUnsealsTpmSecret() {
         var tpm =
                 new GuestTpm(
-                        new Guest(get("/api/v1/vms/vault").path("address").asText()),
+                        new GuestClient(get("/api/v1/vms/vault").path("address").asText()),
                         List.of("recorded"));
 
         awaitThat(() ->
                 onGuestNetwork(() -> {
-                    tpm.assertUnsealed();
+                    tpm.assertSecretsReadable();
                     return true;
                 }));
     }
 
     @Test
     @Order(Order.DEFAULT + 4)
-    void itsSnapshotsAndItsLastIncrementHaveAllTheirData() throws IOException {
+    void snapshotsAndLastIncrementalBackupRetainAllData() throws IOException {
         revert("twin", "good");
         revert("web", "before-update");
-        awaitLines("twin", STORED.checksum("twin/good"));
-        awaitLines("web", STORED.checksum("web/before-update"));
+        awaitChecksum("twin", RECORDING.checksum("twin/good"));
+        awaitChecksum("web", RECORDING.checksum("web/before-update"));
 
-        var increment = STORED.json("backups-web.json").path(0);
-        assertThat(increment.hasNonNull("parent")).isTrue();
-        revert("web", increment.path("name").asText());
-        awaitLines("web", STORED.checksum("web"));
+        var incrementalBackup = RECORDING.json("backups-web.json").path(0);
+        assertThat(incrementalBackup.hasNonNull("parent")).isTrue();
+        revert("web", incrementalBackup.path("name").asText());
+        awaitChecksum("web", RECORDING.checksum("web"));
     }
 
     private static void revert(String vm, String backup) throws IOException {

@@ -23,30 +23,30 @@ class FrozenBackupTest {
     private static final String VM = "frozen";
 
     /** Where ext4 says what whoever mounts it has to know, and that its journal is not empty. */
-    private static final int NEEDS = 1024 + 96;
+    private static final int INCOMPAT_FEATURES_OFFSET = 1024 + 96;
 
-    private static final int RECOVERY = 4;
+    private static final int NEEDS_RECOVERY_FLAG = 4;
 
     @RegisterExtension static final LabExtension LAB = new LabExtension(VM);
 
     @Test
-    void nothingInItHasToBeMendedAndTheGuestWritesOn(@TempDir Path folder) throws Exception {
+    void backupHasConsistentFileSystemAndGuestResumes(@TempDir Path directory) throws Exception {
         var guest = DebianGuest.create(LAB.lab(), VM, System.err::println);
 
-        var lines = save(folder);
+        var responseLines = backUp(directory);
 
-        assertThat(lines).noneMatch(line -> line.contains("warning"));
-        var last = new ObjectMapper().readTree(lines.getLast());
-        assertThat(last.path("done").asBoolean()).as("%s", last).isTrue();
-        var beginning = beginning(Path.of(last.path("folder").asText(), "root.qcow2"), folder);
-        assertThat(beginning[1024 + 56] & 0xff).as("the mark of ext4").isEqualTo(0x53);
-        assertThat(beginning[NEEDS] & RECOVERY).isZero();
-        guest.awaitPrograms(System.err::println);
+        assertThat(responseLines).noneMatch(line -> line.contains("warning"));
+        var result = new ObjectMapper().readTree(responseLines.getLast());
+        assertThat(result.path("done").asBoolean()).as("%s", result).isTrue();
+        var firstBlock = readFirstBlock(Path.of(result.path("folder").asText(), "root.qcow2"), directory);
+        assertThat(firstBlock[1024 + 56] & 0xff).as("the mark of ext4").isEqualTo(0x53);
+        assertThat(firstBlock[INCOMPAT_FEATURES_OFFSET] & NEEDS_RECOVERY_FLAG).isZero();
+        guest.awaitServices(System.err::println);
     }
 
-    private static byte[] beginning(Path image, Path folder) throws Exception {
-        var raw = folder.resolve("beginning");
-        var copied =
+    private static byte[] readFirstBlock(Path image, Path directory) throws Exception {
+        var rawFile = directory.resolve("beginning");
+        var process =
                 new ProcessBuilder(
                                 System.getenv("BELAY_QEMU_IMG"),
                                 "dd",
@@ -57,15 +57,15 @@ class FrozenBackupTest {
                                 "bs=4096",
                                 "count=1",
                                 "if=" + image,
-                                "of=" + raw)
+                                "of=" + rawFile)
                         .inheritIO()
                         .start();
-        assertThat(copied.waitFor()).isZero();
-        return Files.readAllBytes(raw);
+        assertThat(process.waitFor()).isZero();
+        return Files.readAllBytes(rawFile);
     }
 
-    private static List<String> save(Path folder) throws IOException, InterruptedException {
-        var path = "/api/v1/vms/%s/backup?to=%s".formatted(VM, folder);
+    private static List<String> backUp(Path directory) throws IOException, InterruptedException {
+        var path = "/api/v1/vms/%s/backup?to=%s".formatted(VM, directory);
         try (var client = HttpClient.newHttpClient()) {
             var request =
                     HttpRequest.newBuilder(LAB.lab().apis().getFirst().resolve(path))

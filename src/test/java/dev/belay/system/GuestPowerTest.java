@@ -21,10 +21,10 @@ import org.junit.jupiter.api.io.TempDir;
 class GuestPowerTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension("power");
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    void aGuestThatSuspendsItselfIsWoken(@TempDir Path folder) throws IOException {
+    void wakesGuestThatSuspendsItself(@TempDir Path directory) throws IOException {
         // Waking boots this program again, as it has no resume vector.
         var program =
                 HexFormat.of()
@@ -36,7 +36,7 @@ class GuestPowerTest {
         // halt.
         var image =
                 Files.write(
-                        folder.resolve("sleeper.img"),
+                        directory.resolve("sleeper.img"),
                         ByteBuffer.allocate(1 << 20)
                                 .put(program)
                                 .putShort(510, (short) 0x55AA)
@@ -46,30 +46,30 @@ class GuestPowerTest {
                 {"name": "sleeper", "memoryMiB": 64, "disks": [{"name": "root", "kind": "mirrored", "image": "%s"}]}
                 """
                         .formatted(image);
-        assertThat(Api.call(LAB.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
+        assertThat(RawApi.call(LAB.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
 
-        await().atMost(Cluster.PATIENCE)
-                .until(() -> Api.text(LAB.lab(), "/api/v1/vms/sleeper/console").contains("~"));
-        cluster.delete("sleeper");
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> RawApi.getText(LAB.lab(), "/api/v1/vms/sleeper/console").contains("~"));
+        cluster.deleteVm("sleeper");
     }
 
     @Test
-    void aVmInLockstepRebootsAndResetsWithItsData() {
-        var guest = cluster.create("web", TestVm.Disk.MIRRORED);
-        assertThat(Api.call(LAB.lab(), "POST", "/api/v1/vms/web/protect?level=system", "").status())
+    void lockstepVmKeepsDataAcrossRebootAndReset() {
+        var guest = cluster.createVm("web", TestVm.Disk.MIRRORED);
+        assertThat(RawApi.call(LAB.lab(), "POST", "/api/v1/vms/web/protect?level=system", "").status())
                 .isEqualTo(202);
-        for (boolean kill : List.of(false, true)) {
-            LAB.lab().awaitLockstep("web", Cluster.PATIENCE);
-            var boot = await().atMost(Cluster.PATIENCE).until(guest::bootId, Optional::isPresent);
+        for (boolean isHardReset : List.of(false, true)) {
+            LAB.lab().awaitLockstep("web", ClusterDriver.TIMEOUT);
+            var previousBootId = await().atMost(ClusterDriver.TIMEOUT).until(guest::bootId, Optional::isPresent);
             assertThat(guest.append("kept")).isPresent();
 
-            var answer = Api.call(LAB.lab(), "POST", "/api/v1/vms/web/reboot?kill=" + kill, "");
+            var response = RawApi.call(LAB.lab(), "POST", "/api/v1/vms/web/reboot?kill=" + isHardReset, "");
 
-            assertThat(answer.status()).as(answer.detail()).isEqualTo(202);
-            await().atMost(Cluster.PATIENCE)
-                    .until(guest::bootId, now -> now.isPresent() && !now.equals(boot));
+            assertThat(response.status()).as(response.errorText()).isEqualTo(202);
+            await().atMost(ClusterDriver.TIMEOUT)
+                    .until(guest::bootId, bootId -> bootId.isPresent() && !bootId.equals(previousBootId));
         }
-        assertThat(guest.lines()).isEqualTo(2);
-        cluster.delete("web");
+        assertThat(guest.lineCount()).isEqualTo(2);
+        cluster.deleteVm("web");
     }
 }

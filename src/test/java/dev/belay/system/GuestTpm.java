@@ -9,47 +9,47 @@ import java.util.List;
 import java.util.UUID;
 
 /** Secrets that the test guest seals in its TPM. */
-record GuestTpm(Guest guest, List<String> secrets) {
+record GuestTpm(GuestClient guest, List<String> secrets) {
     private static final HexFormat HEX = HexFormat.of();
-    private static final String OWNER = "40000001";
-    private static final String NO_PASSWORD = "00000009" + "40000009" + "0000" + "00" + "0000";
+    private static final String OWNER_HANDLE = "40000001";
+    private static final String EMPTY_PASSWORD_AUTH = "00000009" + "40000009" + "0000" + "00" + "0000";
 
     /**
      * Seals a new secret with TPM2_CreatePrimary, and makes it persistent with TPM2_EvictControl.
      */
     void seal() throws IOException {
         var secret = UUID.randomUUID().toString();
-        var sensitive =
-                sized("0000" + sized(HEX.formatHex(secret.getBytes(StandardCharsets.US_ASCII))));
+        var sensitiveData =
+                withLengthPrefix("0000" + withLengthPrefix(HEX.formatHex(secret.getBytes(StandardCharsets.US_ASCII))));
         // A keyed hash with SHA-256, fixedTPM, fixedParent, userWithAuth and noDA.
-        var template = sized("0008" + "000b" + "00000452" + "0000" + "0010" + "0000");
-        var object =
-                tpm("00000131" + OWNER + NO_PASSWORD + sensitive + template + "0000" + "00000000")
+        var template = withLengthPrefix("0008" + "000b" + "00000452" + "0000" + "0010" + "0000");
+        var objectHandle =
+                sendWithSession("00000131" + OWNER_HANDLE + EMPTY_PASSWORD_AUTH + sensitiveData + template + "0000" + "00000000")
                         .substring(0, 8);
-        tpm("00000120" + OWNER + object + NO_PASSWORD + handle(secrets.size()));
+        sendWithSession("00000120" + OWNER_HANDLE + objectHandle + EMPTY_PASSWORD_AUTH + persistentHandle(secrets.size()));
         secrets.add(secret);
-        send("8001", "00000165" + object);
+        send("8001", "00000165" + objectHandle);
     }
 
-    void assertUnsealed() throws IOException {
+    void assertSecretsReadable() throws IOException {
         for (int k = 0; k < secrets.size(); k++) {
             assertThat(
                             new String(
-                                    HEX.parseHex(tpm("0000015e" + handle(k) + NO_PASSWORD)),
+                                    HEX.parseHex(sendWithSession("0000015e" + persistentHandle(k) + EMPTY_PASSWORD_AUTH)),
                                     StandardCharsets.ISO_8859_1))
                     .contains(secrets.get(k));
         }
     }
 
-    private static String handle(int number) {
-        return "810000%02x".formatted(number);
+    private static String persistentHandle(int secretIndex) {
+        return "810000%02x".formatted(secretIndex);
     }
 
-    private static String sized(String hex) {
+    private static String withLengthPrefix(String hex) {
         return "%04x%s".formatted(hex.length() / 2, hex);
     }
 
-    private String tpm(String command) throws IOException {
+    private String sendWithSession(String command) throws IOException {
         return send("8002", command);
     }
 

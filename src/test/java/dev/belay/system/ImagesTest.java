@@ -16,32 +16,32 @@ import org.junit.jupiter.api.io.TempDir;
 /** An image that one server was given is on the other one, too: a VM boots it there. */
 @Tag("guests")
 class ImagesTest {
-    private static final String IMAGES = "/api/v1/images";
-    private static final String VM = "/api/v1/vms/imaged";
-    private static final String TEXT = "booted from the image";
+    private static final String IMAGES_PATH = "/api/v1/images";
+    private static final String VM_PATH = "/api/v1/vms/imaged";
+    private static final String BOOT_MESSAGE = "booted from the image";
 
     /** Writes the text behind it to the serial port, and stands still. */
-    private static final String PROGRAM = "fc31c08ed8be167cbaf803ac84c07403eeebf8f4ebfd";
+    private static final String BOOT_CODE = "fc31c08ed8be167cbaf803ac84c07403eeebf8f4ebfd";
 
     @RegisterExtension static final LabExtension LAB = new LabExtension("images");
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    void aVmBootsTheSameImageOnEachServer(@TempDir Path folder) throws IOException {
-        add("boot", disk(folder));
-        add("notes", medium(folder));
-        await().atMost(Cluster.PATIENCE)
+    void vmBootsSameImageOnEachServer(@TempDir Path directory) throws IOException {
+        addImage("boot", writeBootDisk(directory));
+        addImage("notes", writeIso(directory));
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->
-                        assertThat(call("GET", IMAGES, "").body())
+                        assertThat(call("GET", IMAGES_PATH, "").body())
                                 .hasSize(2)
                                 .allSatisfy(image ->
                                         assertThat(image.path("servers"))
                                                 .as("%s", image)
                                                 .hasSize(2)));
 
-        var created =
+        var response =
                 call(
                         "POST",
                         "/api/v1/vms",
@@ -50,48 +50,48 @@ class ImagesTest {
                          "disks": [{"name": "root", "kind": "mirrored", "image": "boot"}],
                          "cdroms": [{"name": "cd", "image": "notes"}]}\
                         """);
-        assertThat(created.status()).as(created.detail()).isEqualTo(201);
+        assertThat(response.status()).as(response.errorText()).isEqualTo(201);
         awaitBooted();
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> cluster.vm("imaged").path("protection").asText().equals("PROTECTED"));
-        assertThat(call("DELETE", IMAGES + "/boot", "").detail()).contains("in use by VM imaged");
+        assertThat(call("DELETE", IMAGES_PATH + "/boot", "").errorText()).contains("in use by VM imaged");
 
-        var server = cluster.server("imaged");
+        var server = cluster.serverOf("imaged");
         LAB.lab().kill(server);
 
-        await().atMost(Cluster.PATIENCE)
-                .until(() -> cluster.server("imaged").equals(cluster.other(server)));
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> cluster.serverOf("imaged").equals(cluster.otherServer(server)));
         awaitBooted();
     }
 
     private static void awaitBooted() {
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> Api.text(LAB.lab(), VM + "/console").contains(TEXT));
+                .until(() -> RawApi.getText(LAB.lab(), VM_PATH + "/console").contains(BOOT_MESSAGE));
     }
 
-    private static void add(String name, Path file) {
-        assertThat(call("PUT", IMAGES + "/" + name + "?from=" + file, "").status()).isEqualTo(200);
+    private static void addImage(String name, Path file) {
+        assertThat(call("PUT", IMAGES_PATH + "/" + name + "?from=" + file, "").status()).isEqualTo(200);
     }
 
-    private static Api.Answer call(String method, String path, String json) {
-        return Api.call(LAB.lab(), method, path, json);
+    private static RawApi.Response call(String method, String path, String json) {
+        return RawApi.call(LAB.lab(), method, path, json);
     }
 
-    private static Path disk(Path folder) throws IOException {
+    private static Path writeBootDisk(Path directory) throws IOException {
         var disk = new byte[1 << 20];
-        var program = HexFormat.of().parseHex(PROGRAM);
+        var program = HexFormat.of().parseHex(BOOT_CODE);
         System.arraycopy(program, 0, disk, 0, program.length);
-        var text = (TEXT + "\r\n").getBytes(StandardCharsets.US_ASCII);
+        var text = (BOOT_MESSAGE + "\r\n").getBytes(StandardCharsets.US_ASCII);
         System.arraycopy(text, 0, disk, program.length, text.length);
         disk[510] = 0x55;
         disk[511] = (byte) 0xaa;
-        return Files.write(folder.resolve("boot.img"), disk);
+        return Files.write(directory.resolve("boot.img"), disk);
     }
 
-    private static Path medium(Path folder) throws IOException {
-        var medium = new byte[20 * 2048];
-        System.arraycopy("\1CD001".getBytes(StandardCharsets.US_ASCII), 0, medium, 0x8000, 6);
-        return Files.write(folder.resolve("notes.iso"), medium);
+    private static Path writeIso(Path directory) throws IOException {
+        var iso = new byte[20 * 2048];
+        System.arraycopy("\1CD001".getBytes(StandardCharsets.US_ASCII), 0, iso, 0x8000, 6);
+        return Files.write(directory.resolve("notes.iso"), iso);
     }
 }

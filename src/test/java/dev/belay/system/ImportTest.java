@@ -24,24 +24,24 @@ class ImportTest {
             new LabExtension(
                     "import", options -> options.withSettings("belay.calm.cool-down = 1s"));
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    void aChainOfEsxiSnapshotsGivesTheDiskThatQemuReads(@TempDir Path directory) throws Exception {
+    void importedDiskIsIdenticalToEsxiSnapshotChain(@TempDir Path directory) throws Exception {
         var random = new Random(1);
-        var base = new byte[24 << 20];
-        random.nextBytes(base);
-        Files.write(directory.resolve("base-flat.vmdk"), base);
-        EsxiSnapshot.base(directory, base.length);
+        var baseDisk = new byte[24 << 20];
+        random.nextBytes(baseDisk);
+        Files.write(directory.resolve("base-flat.vmdk"), baseDisk);
+        EsxiSnapshot.writeBaseDescriptor(directory, baseDisk.length);
         EsxiSnapshot.VMFS_SPARSE.write(
-                directory, "base", base.length, EsxiSnapshot.changes(random, base.length, 3000));
+                directory, "base", baseDisk.length, EsxiSnapshot.randomChanges(random, baseDisk.length, 3000));
         // More than 4096 grains use both parts of a grain's number.
         var vmx =
                 EsxiSnapshot.SE_SPARSE.write(
                         directory,
                         "vmfsSparse",
-                        base.length,
-                        EsxiSnapshot.changes(random, base.length, 4500));
+                        baseDisk.length,
+                        EsxiSnapshot.randomChanges(random, baseDisk.length, 4500));
 
         Script.run(
                 "../../belay",
@@ -54,29 +54,29 @@ class ImportTest {
                 LAB.lab().name());
 
         try {
-            var imported = cluster.vm("esxi").at("/disks/0/path").asText();
+            var importedDisk = cluster.vm("esxi").at("/disks/0/path").asText();
             assertThat(
                             Script.run(
                                     System.getenv("BELAY_QEMU_IMG"),
                                     "compare",
                                     directory.resolve("seSparse.vmdk").toString(),
-                                    imported))
+                                    importedDisk))
                     .contains("identical");
         } finally {
-            cluster.delete("esxi");
+            cluster.deleteVm("esxi");
         }
     }
 
     @ParameterizedTest
     @ValueSource(
             strings = {"OVA", "HYPER_V", "XVA", "PROXMOX", "LIBVIRT", "VMX", "OVF", "HYPER_V_XML"})
-    void itBootsAndKeepsItsConnectionThroughAPowerCut(String format, @TempDir Path directory)
+    void importedVmBootsAndKeepsConnectionAcrossPowerCut(String format, @TempDir Path directory)
             throws Exception {
         var lab = LAB.lab();
         var name = format.toLowerCase(Locale.ROOT).replace('_', '-');
-        var server = new DebianServer(lab, name, lab.reserveAddress(name));
+        var vm = new DebianServer(lab, name, lab.reserveAddress(name));
         // The exports are written by a test class of cluster-node.
-        var source =
+        var exportOutput =
                 Script.run(
                         System.getProperty("java.home") + "/bin/java",
                         "--enable-native-access=ALL-UNNAMED",
@@ -86,50 +86,50 @@ class ImportTest {
                         "dev.belay.foreign.Exports",
                         format,
                         directory.toString(),
-                        DebianServer.file("disk").toString(),
+                        DebianServer.buildArtifact("disk").toString(),
                         name,
-                        DebianServer.mac(server.address()));
-        var description = Path.of(source.lines().toList().getLast());
+                        DebianServer.macFor(vm.address()));
+        var vmConfig = Path.of(exportOutput.lines().toList().getLast());
         if (format.equals("PROXMOX") || format.equals("LIBVIRT")) {
             // This guest has no virtio drivers.
             Files.writeString(
-                    description,
-                    Files.readString(description)
+                    vmConfig,
+                    Files.readString(vmConfig)
                             .replace("virtio0", "sata0")
                             .replace("dev=\"vda\" bus=\"virtio\"", "dev=\"sda\" bus=\"sata\"")
                             .replace("virtio", "e1000e"));
         }
-        var words =
+        var command =
                 "../../belay vm import %s --system linux --network LAN=br0 --lab %s"
-                        .formatted(description, lab.name());
+                        .formatted(vmConfig, lab.name());
 
-        assertThat(Script.run((words + " --print").split(" ")))
+        assertThat(Script.run((command + " --print").split(" ")))
                 .contains("firmware: uefi", "bridge: br0");
         assertThat(lab.get("/api/v1/vms/" + name)).isEmpty();
-        assertThat(Script.run(words.split(" "))).contains("is stopped", "start " + name);
+        assertThat(Script.run(command.split(" "))).contains("is stopped", "start " + name);
 
         try {
-            var imported = Path.of(cluster.vm(name).at("/disks/0/path").asText());
-            server.tell("/start");
-            server.awaitBoot();
-            var first = cluster.server(name);
-            if (Files.exists(imported)) {
+            var importedDisk = Path.of(cluster.vm(name).at("/disks/0/path").asText());
+            vm.postAction("/start");
+            vm.awaitBoot();
+            var originalServer = cluster.serverOf(name);
+            if (Files.exists(importedDisk)) {
                 assertThat(
                                 Files.isSameFile(
-                                        imported,
-                                        lab.disks(first).resolve("legs/" + name + "/disk1.raw")))
+                                        importedDisk,
+                                        lab.disksDirectory(originalServer).resolve("legs/" + name + "/disk1.raw")))
                         .as("the imported file is the disk itself")
                         .isTrue();
             }
-            assertThat(server.tell("/protect?level=system").status()).isEqualTo(202);
-            lab.awaitLockstep(name, Cluster.PATIENCE);
-            server.awaitProtected();
+            assertThat(vm.postAction("/protect?level=system").status()).isEqualTo(202);
+            lab.awaitLockstep(name, ClusterDriver.TIMEOUT);
+            vm.awaitProtected();
 
-            try (var client = new Chatter(server.address(), 7)) {
-                client.awaitMore(5);
-                lab.kill(first);
-                await().atMost(Cluster.PATIENCE).until(() -> !cluster.server(name).equals(first));
-                client.awaitMore(20);
+            try (var client = new ContinuousClient(vm.address(), 7)) {
+                client.awaitMoreReplies(5);
+                lab.kill(originalServer);
+                await().atMost(ClusterDriver.TIMEOUT).until(() -> !cluster.serverOf(name).equals(originalServer));
+                client.awaitMoreReplies(20);
                 var replies = client.finish();
                 assertThat(replies)
                         .isEqualTo(
@@ -139,9 +139,9 @@ class ImportTest {
             }
             assertThat(lab.get("/api/v1/images").orElseThrow()).isEmpty();
         } finally {
-            cluster.delete(name);
+            cluster.deleteVm(name);
             lab.servers().forEach(lab::start);
-            lab.awaitReady(Cluster.PATIENCE);
+            lab.awaitReady(ClusterDriver.TIMEOUT);
         }
     }
 }

@@ -26,18 +26,18 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @Tag("guests")
 class InstallerTest {
-    private static final String VM = "/api/v1/vms/new";
+    private static final String VM_PATH = "/api/v1/vms/new";
     private static final char ENTER = 0xff0d;
 
     /** The installer marks the chosen answer with a red bar of more pixels than this. */
-    private static final int BAR = 1000;
+    private static final int MIN_HIGHLIGHT_PIXELS = 1000;
 
     @RegisterExtension static final LabExtension LAB = new LabExtension("installer");
 
     @Test
-    void itAsksForTheLanguageAndAKeyLeadsToTheNextQuestion() throws Exception {
-        var created =
-                Api.call(
+    void showsLanguagePromptAndAdvancesOnEnter() throws Exception {
+        var response =
+                RawApi.call(
                         LAB.lab(),
                         "POST",
                         "/api/v1/vms",
@@ -48,47 +48,47 @@ class InstallerTest {
                          "nics": [{"bridge": "br0", "model": "e1000e"}]}\
                         """
                                 .formatted(System.getenv("BELAY_GUEST_INSTALLER")));
-        assertThat(created.status()).as(created.detail()).isEqualTo(201);
+        assertThat(response.status()).as(response.errorText()).isEqualTo(201);
 
-        int first = awaitQuestion("installer-1.png", 0);
-        try (var viewer = new Viewer(api("/screen"))) {
+        int firstPromptHash = awaitPrompt("installer-1.png", 0);
+        try (var viewer = new MinimalVncClient(vmUri("/screen"))) {
             viewer.press(ENTER);
-            awaitQuestion("installer-2.png", first);
+            awaitPrompt("installer-2.png", firstPromptHash);
         }
     }
 
     /**
      * Waits until the screen shows a question, and no longer changes.
      *
-     * @param earlier a question that does not count
+     * @param ignoredHash a question that does not count
      * @return a sum of the picture
      */
-    private static int awaitQuestion(String name, int earlier) {
-        var last = new AtomicInteger();
-        await().atMost(DebianGuest.BOOT)
+    private static int awaitPrompt(String fileName, int ignoredHash) {
+        var lastHash = new AtomicInteger();
+        await().atMost(DebianGuest.BOOT_TIMEOUT)
                 .pollInterval(Duration.ofSeconds(3))
                 .ignoreExceptions()
                 .until(() -> {
-                    var pixels = pixels(Path.of("target", name));
-                    int sum = Arrays.hashCode(pixels);
-                    return last.getAndSet(sum) == sum
-                            && sum != earlier
-                            && Arrays.stream(pixels).filter(InstallerTest::isRed).count() > BAR;
+                    var pixels = captureScreen(Path.of("target", fileName));
+                    int hash = Arrays.hashCode(pixels);
+                    return lastHash.getAndSet(hash) == hash
+                            && hash != ignoredHash
+                            && Arrays.stream(pixels).filter(InstallerTest::isRed).count() > MIN_HIGHLIGHT_PIXELS;
                 });
-        return last.get();
+        return lastHash.get();
     }
 
     private static boolean isRed(int pixel) {
-        var colour = new Color(pixel);
-        return colour.getRed() > 150 && colour.getGreen() < 50 && colour.getBlue() < 50;
+        var color = new Color(pixel);
+        return color.getRed() > 150 && color.getGreen() < 50 && color.getBlue() < 50;
     }
 
-    private static int[] pixels(Path file) throws IOException, InterruptedException {
+    private static int[] captureScreen(Path file) throws IOException, InterruptedException {
         try (var client = HttpClient.newHttpClient()) {
             Files.write(
                     file,
                     client.send(
-                                    HttpRequest.newBuilder(api("/screenshot")).build(),
+                                    HttpRequest.newBuilder(vmUri("/screenshot")).build(),
                                     BodyHandlers.ofByteArray())
                             .body());
         }
@@ -96,7 +96,7 @@ class InstallerTest {
         return image.getRGB(0, 0, image.getWidth(), image.getHeight(), null, 0, image.getWidth());
     }
 
-    private static URI api(String path) {
-        return LAB.lab().apis().getFirst().resolve(VM + path);
+    private static URI vmUri(String path) {
+        return LAB.lab().apis().getFirst().resolve(VM_PATH + path);
     }
 }

@@ -15,20 +15,20 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("join")
 class JoinTest {
-    private static final Pattern MEMBER = Pattern.compile("is a member after \\d+ ms");
+    private static final Pattern JOIN_MESSAGE = Pattern.compile("is a member after \\d+ ms");
 
     @Test
-    void machinesJoinAndLeaveAndAPersonLogsIn(@TempDir Path folder) throws IOException {
-        var said = Script.run("resources/join/cluster.sh", "../../belay", folder.toString());
+    void machinesJoinAndLeaveAndUserLogsIn(@TempDir Path directory) throws IOException {
+        var output = Script.run("resources/join/cluster.sh", "../../belay", directory.toString());
 
-        MEMBER.matcher(said).results().forEach(took -> System.err.println(took.group()));
-        assertThat(said)
+        JOIN_MESSAGE.matcher(output).results().forEach(match -> System.err.println(match.group()));
+        assertThat(output)
                 .contains("as ada, viewer", "for 30 days")
                 .contains("a stranger gets 401")
                 .containsPattern("server alpha +Asked .* by root from 127.0.0.1")
                 .contains("alpha is the only voting node")
                 .contains("witness is needed for quorum while alpha")
                 .endsWith("bravo votes alone");
-        assertThat(MEMBER.matcher(said).results()).as("machines that joined").hasSize(3);
+        assertThat(JOIN_MESSAGE.matcher(output).results()).as("machines that joined").hasSize(3);
     }
 }

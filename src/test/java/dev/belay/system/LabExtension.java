@@ -4,7 +4,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabOptions;
-import dev.belay.lab.PartFault;
+import dev.belay.lab.ComponentFault;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.Map;
@@ -21,39 +21,39 @@ import org.junit.jupiter.api.extension.TestWatcher;
  * consoles.
  */
 final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWatcher {
-    private static final int LINES = 60;
+    private static final int LOG_TAIL_LINES = 60;
 
     /** With this variable all that these tests do happens inside the encrypted tunnel. */
-    private static final String ENCRYPTED = "BELAY_ENCRYPTED_LABS";
+    private static final String ENCRYPTION_ENV_VAR = "BELAY_ENCRYPTED_LABS";
 
-    private final String name;
-    private final int servers;
-    private final int witnesses;
-    private final UnaryOperator<LabOptions> more;
+    private final String labName;
+    private final int serverCount;
+    private final int witnessCount;
+    private final UnaryOperator<LabOptions> customizer;
     private boolean shared;
-    private boolean failed;
+    private boolean hasFailedTest;
     private @Nullable Lab lab;
 
     /**
-     * @param name up to a dozen letters; unique among the classes
+     * @param labName up to a dozen letters; unique among the classes
      */
-    LabExtension(String name) {
-        this(name, options -> options);
+    LabExtension(String labName) {
+        this(labName, options -> options);
     }
 
-    LabExtension(String name, Map<String, String> environment) {
-        this(name, options -> options.withEnvironment(environment));
+    LabExtension(String labName, Map<String, String> environment) {
+        this(labName, options -> options.withEnvironment(environment));
     }
 
-    LabExtension(String name, UnaryOperator<LabOptions> more) {
-        this(name, 2, 1, more);
+    LabExtension(String labName, UnaryOperator<LabOptions> customizer) {
+        this(labName, 2, 1, customizer);
     }
 
-    LabExtension(String name, int servers, int witnesses, UnaryOperator<LabOptions> more) {
-        this.name = name;
-        this.servers = servers;
-        this.witnesses = witnesses;
-        this.more = more;
+    LabExtension(String labName, int serverCount, int witnessCount, UnaryOperator<LabOptions> customizer) {
+        this.labName = labName;
+        this.serverCount = serverCount;
+        this.witnessCount = witnessCount;
+        this.customizer = customizer;
     }
 
     /**
@@ -83,21 +83,21 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
 
     @Override
     public void beforeAll(ExtensionContext context) {
-        lab = shared ? SharedLab.take(context, this::up) : up();
+        lab = shared ? SharedLab.acquire(context, this::startLab) : startLab();
     }
 
-    private Lab up() {
+    private Lab startLab() {
         return Lab.up(
-                more.apply(
-                        LabOptions.of(name, servers, witnesses)
-                                .withPatience(Cluster.PATIENCE)
+                customizer.apply(
+                        LabOptions.of(labName, serverCount, witnessCount)
+                                .withStartupTimeout(ClusterDriver.TIMEOUT)
                                 .boundToThisProcess()
-                                .withTunnel(System.getenv(ENCRYPTED) != null)));
+                                .withEncryption(System.getenv(ENCRYPTION_ENV_VAR) != null)));
     }
 
     @Override
     public void testFailed(ExtensionContext context, Throwable cause) {
-        failed = true;
+        hasFailedTest = true;
         if (lab != null) {
             for (var node : lab.nodes()) {
                 System.err.println(
@@ -106,7 +106,7 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
                                 + " when "
                                 + context.getDisplayName()
                                 + " failed");
-                lab.lastLogLines(node, LINES).forEach(System.err::println);
+                lab.lastLogLines(node, LOG_TAIL_LINES).forEach(System.err::println);
             }
             printConsoles(lab);
             // Now, as the next test may reboot a node, which empties its run directory.
@@ -118,9 +118,9 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
     private static void printConsoles(Lab lab) {
         try {
             for (var vm : lab.get("/api/v1/vms").orElseThrow()) {
-                var name = vm.path("name").asText();
-                System.err.println("--- last lines on the console of " + name);
-                System.err.println(Api.text(lab, "/api/v1/vms/" + name + "/console"));
+                var vmName = vm.path("name").asText();
+                System.err.println("--- last lines on the console of " + vmName);
+                System.err.println(RawApi.getText(lab, "/api/v1/vms/" + vmName + "/console"));
             }
         } catch (RuntimeException e) {
             System.err.println("--- nobody shows the guests' consoles: " + e.getMessage());
@@ -132,33 +132,33 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
         if (lab == null) {
             return;
         }
-        var kept = false;
+        var returnedForReuse = false;
         try {
-            if (shared && !failed && context.getExecutionException().isEmpty()) {
-                leaveAsFound(lab);
-                SharedLab.giveBack(context, lab);
-                kept = true;
+            if (shared && !hasFailedTest && context.getExecutionException().isEmpty()) {
+                resetLab(lab);
+                SharedLab.release(context, lab);
+                returnedForReuse = true;
             }
         } finally {
-            if (!kept) {
+            if (!returnedForReuse) {
                 lab.down();
             }
         }
     }
 
-    private static void leaveAsFound(Lab lab) throws IOException {
+    private static void resetLab(Lab lab) throws IOException {
         for (var node : lab.nodes()) {
             lab.start(node);
             lab.resume(node);
             lab.heal(node);
-            lab.repair(node, PartFault.Part.values());
+            lab.repair(node, ComponentFault.Component.values());
         }
-        lab.awaitReady(Cluster.PATIENCE);
-        var cluster = new Cluster(lab);
+        lab.awaitReady(ClusterDriver.TIMEOUT);
+        var cluster = new ClusterDriver(lab);
         for (var vm : lab.get("/api/v1/vms").orElseThrow()) {
-            cluster.delete(vm.path("name").asText());
+            cluster.deleteVm(vm.path("name").asText());
         }
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() ->
                         lab.servers().stream()
@@ -169,7 +169,7 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
 
     /** They outlive their VMs, so a later VM of the same name would find an earlier one's data. */
     private static void deleteSharedDisks(Lab lab) throws IOException {
-        try (var disks = Files.list(Files.createDirectories(lab.sharedFolder()))) {
+        try (var disks = Files.list(Files.createDirectories(lab.sharedDirectory()))) {
             for (var disk : disks.toList()) {
                 Files.delete(disk);
             }

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("console")
 class LargeOverviewTest {
-    private static final String SHOWN_AT =
+    private static final String RENDER_TIME_SCRIPT =
             """
             new Promise(function look(done) {
               if (document.querySelector('.map .row')) requestAnimationFrame(() => setTimeout(() => done(performance.now())));
@@ -24,25 +24,25 @@ class LargeOverviewTest {
             """;
 
     @Test
-    void allServersAndTheFirstVmsAreShown(@TempDir Path directory) throws IOException {
+    void showsAllServersAndFirstPageOfVms(@TempDir Path directory) throws IOException {
         try (var cluster = SimulatedCluster.start(Map.of(), 18);
                 var browser = new Browser(directory)) {
             var vms = new SimulatedVms(cluster);
             vms.create(800, false);
             vms.create(200, true);
-            browser.look(Browser.DESK, "light");
+            browser.emulateDisplay(Browser.DESKTOP_WIDTH, "light");
             for (int run = 0; run < 9; run++) {
-                browser.open(cluster.console("alpha"));
+                browser.open(cluster.baseUri("alpha"));
                 System.out.printf(
                         "measured: overview shown after %d ms, of which GET /overview took %d ms%n",
-                        browser.value(SHOWN_AT).asLong(),
-                        browser.value(
+                        browser.evaluate(RENDER_TIME_SCRIPT).asLong(),
+                        browser.evaluate(
                                         "performance.getEntriesByType('resource').find((it) => it.name.endsWith('/overview')).duration")
                                 .asLong());
             }
 
             browser.awaitText(".map", "absent18", "100 of 1000 VMs");
-            browser.photograph("large");
+            browser.saveScreenshots("large");
         }
     }
 }

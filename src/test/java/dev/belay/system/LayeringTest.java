@@ -27,41 +27,41 @@ class LayeringTest {
      * @param layers from top to bottom; each names packages below {@code root}, and "." is the root
      */
     private static void assertLayers(String root, String... layers) {
-        var depth = new HashMap<String, Integer>();
+        var depthByPackage = new HashMap<String, Integer>();
         for (int k = 0; k < layers.length; k++) {
             for (var name : layers[k].split(" ", -1)) {
-                depth.put(name, k);
+                depthByPackage.put(name, k);
             }
         }
-        var upward = new TreeSet<String>();
+        var violations = new TreeSet<String>();
         for (var type : classes(root)) {
-            var from = layer(root, type, depth.keySet());
-            assertThat(depth).as("the layer of %s", type.getName()).containsKey(from);
+            var from = listedPackageOf(root, type, depthByPackage.keySet());
+            assertThat(depthByPackage).as("the layer of %s", type.getName()).containsKey(from);
             for (var dependency : type.getDirectDependenciesFromSelf()) {
                 var target = dependency.getTargetClass().getBaseComponentType();
-                var to = layer(root, target, depth.keySet());
+                var to = listedPackageOf(root, target, depthByPackage.keySet());
                 if (!to.equals(from)
-                        && depth.getOrDefault(to, layers.length) <= depth.getOrDefault(from, 0)) {
-                    upward.add(file(type) + " -> " + file(target));
+                        && depthByPackage.getOrDefault(to, layers.length) <= depthByPackage.getOrDefault(from, 0)) {
+                    violations.add(topLevelName(type) + " -> " + topLevelName(target));
                 }
             }
         }
-        assertThat(upward).isEmpty();
+        assertThat(violations).isEmpty();
     }
 
     /** Returns the longest of the names that is the type's package or one above it. */
-    private static String layer(String root, JavaClass type, Set<String> names) {
+    private static String listedPackageOf(String root, JavaClass type, Set<String> listedPackages) {
         var name = type.getPackageName() + ".";
         return name.equals(root + ".")
                 ? "."
-                : names.stream()
-                        .filter(one -> name.startsWith(root + "." + one + "."))
+                : listedPackages.stream()
+                        .filter(candidate -> name.startsWith(root + "." + candidate + "."))
                         .max(Comparator.comparingInt(String::length))
                         .orElse(name);
     }
 
     @Test
-    void decisionsKnowOnlyWhatIsBelowThem() {
+    void decisionPackagesDependOnlyOnLowerLayers() {
         assertLayers(
                 "dev.belay.decision",
                 "alert drill",
@@ -75,7 +75,7 @@ class LayeringTest {
     }
 
     @Test
-    void packagesKnowOnlyWhatIsBelowThem() {
+    void topLevelPackagesDependOnlyOnLowerLayers() {
         assertLayers(
                 "dev.belay",
                 ".",
@@ -100,7 +100,7 @@ class LayeringTest {
     }
 
     @Test
-    void aFeatureUsesOnlyFeaturesBelowIt() {
+    void featuresDependOnlyOnLowerLayers() {
         assertLayers(
                 "dev.belay.feature",
                 "adoption alert backup drill encryption image importing membership upgrade",
@@ -119,7 +119,7 @@ class LayeringTest {
 
     /** words → life → fit → state */
     @Test
-    void whatIsDecidedAboutAVmCanBeReadFromBottomToTop() {
+    void vmDecisionPackagesDependOnlyOnLowerLayers() {
         layeredArchitecture()
                 .consideringOnlyDependenciesInLayers()
                 .layer("words")
@@ -147,44 +147,44 @@ class LayeringTest {
      */
     @Test
     void vmDecisionsHaveNoNewDependencyCycles() {
-        var known = new HashMap<String, Set<String>>();
+        var dependencies = new HashMap<String, Set<String>>();
         for (var type : classes("dev.belay.decision.vm")) {
-            var others = known.computeIfAbsent(file(type), _ -> new HashSet<>());
+            var targets = dependencies.computeIfAbsent(topLevelName(type), _ -> new HashSet<>());
             type.getDirectDependenciesFromSelf().stream()
-                    .map(dependency -> file(dependency.getTargetClass()))
-                    .filter(other -> !other.equals(file(type)))
+                    .map(dependency -> topLevelName(dependency.getTargetClass()))
+                    .filter(target -> !target.equals(topLevelName(type)))
                     // Those are made of a record while it is compiled.
-                    .filter(other -> !other.endsWith("Builder"))
-                    .forEach(others::add);
+                    .filter(target -> !target.endsWith("Builder"))
+                    .forEach(targets::add);
         }
-        assertThat(known.keySet().stream().filter(file -> isReached(file, file, known)))
+        assertThat(dependencies.keySet().stream().filter(typeName -> isReachable(typeName, typeName, dependencies)))
                 .isSubsetOf(
                         "dev.belay.decision.vm.life.BorrowedDisks",
                         "dev.belay.decision.vm.life.VmMirror",
-                        "dev.belay.decision.vm.life.VmPair",
+                        "dev.belay.decision.vm.life.VmPairing",
                         "dev.belay.decision.vm.life.VmRunning",
                         "dev.belay.decision.vm.life.VmSolo");
     }
 
-    private static String file(JavaClass type) {
+    private static String topLevelName(JavaClass type) {
         return type.getBaseComponentType().getName().replaceFirst("\\$.*", "");
     }
 
-    private static boolean isReached(String to, String from, Map<String, Set<String>> known) {
-        var seen = new HashSet<String>();
-        var next = new ArrayDeque<>(known.getOrDefault(from, Set.of()));
-        while (!next.isEmpty()) {
-            var file = next.remove();
-            if (seen.add(file)) {
-                next.addAll(known.getOrDefault(file, Set.of()));
+    private static boolean isReachable(String to, String from, Map<String, Set<String>> dependencies) {
+        var visited = new HashSet<String>();
+        var queue = new ArrayDeque<>(dependencies.getOrDefault(from, Set.of()));
+        while (!queue.isEmpty()) {
+            var typeName = queue.remove();
+            if (visited.add(typeName)) {
+                queue.addAll(dependencies.getOrDefault(typeName, Set.of()));
             }
         }
-        return seen.contains(to);
+        return visited.contains(to);
     }
 
     /** top → pair → replica → disk, network, qmp → host; disk → image; uplink → network. */
     @Test
-    void whatRunsQemuKnowsOnlyWhatIsBelowIt() {
+    void qemuPackagesDependOnlyOnLowerLayers() {
         layeredArchitecture()
                 .consideringOnlyDependenciesInLayers()
                 .layer("top")

@@ -26,32 +26,32 @@ import org.junit.jupiter.params.provider.EnumSource;
 class LinkFaultTest {
     private static final String VM = "watched";
 
-    private static final Duration FLAPPING =
-            Deep.instead(Duration.ofSeconds(20), Duration.ofMinutes(1));
+    private static final Duration FLAP_DURATION =
+            DeepMode.select(Duration.ofSeconds(20), Duration.ofMinutes(1));
 
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
-    private static Cluster cluster;
-    private static Guest guest;
-    private static History history;
+    private static ClusterDriver cluster;
+    private static GuestClient guest;
+    private static VmHistoryChecker history;
 
     @BeforeAll
-    static void watchAVm() {
-        cluster = new Cluster(LAB.lab());
-        guest = cluster.create(VM, TestVm.Disk.SHARED);
-        history = History.of(LAB.lab(), VM, guest, TestVm.Disk.SHARED);
+    static void createAndObserveVm() {
+        cluster = new ClusterDriver(LAB.lab());
+        guest = cluster.createVm(VM, TestVm.Disk.SHARED);
+        history = VmHistoryChecker.start(LAB.lab(), VM, guest, TestVm.Disk.SHARED);
     }
 
     @AfterEach
-    void allIsCalmAgainAndTheHistoryIsRight() {
+    void healAndCheckHistory() {
         cluster.lab().servers().forEach(cluster.lab()::heal);
-        cluster.lab().awaitReady(Cluster.PATIENCE);
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
         cluster.awaitRunning(VM);
-        cluster.awaitAnswer(guest);
-        await().atMost(Cluster.PATIENCE)
+        cluster.awaitReachable(guest);
+        await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(cluster.lab().serversRunning(VM))
-                                .containsExactly(cluster.server(VM)));
+                                .containsExactly(cluster.serverOf(VM)));
         history.check();
     }
 
@@ -62,23 +62,23 @@ class LinkFaultTest {
 
     @ParameterizedTest
     @EnumSource(Lab.Direction.class)
-    void aServerThatIsCutOffLosesItsVmToTheOther(Lab.Direction direction) {
-        var before = cluster.server(VM);
+    void vmFailsOverFromPartitionedServer(Lab.Direction direction) {
+        var originalServer = cluster.serverOf(VM);
         var epoch = cluster.epoch(VM);
 
-        cluster.lab().cut(before, direction);
-        cluster.awaitNewer(VM, epoch, guest);
-        assertThat(cluster.server(VM)).isEqualTo(cluster.other(before));
-        assertThat(cluster.lab().serversRunning(VM)).containsExactly(cluster.other(before));
+        cluster.lab().cut(originalServer, direction);
+        cluster.awaitNewerEpoch(VM, epoch, guest);
+        assertThat(cluster.serverOf(VM)).isEqualTo(cluster.otherServer(originalServer));
+        assertThat(cluster.lab().serversRunning(VM)).containsExactly(cluster.otherServer(originalServer));
 
-        cluster.lab().heal(before);
-        cluster.lab().awaitReady(before, Cluster.PATIENCE);
-        assertThat(cluster.server(VM)).isEqualTo(cluster.other(before));
+        cluster.lab().heal(originalServer);
+        cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
+        assertThat(cluster.serverOf(VM)).isEqualTo(cluster.otherServer(originalServer));
     }
 
     @Test
-    void linksThatFlapLeaveAClusterThatCalmsDown() {
-        var flapping =
+    void clusterStabilizesAfterLinksFlap() {
+        var flapTasks =
                 cluster.lab().servers().stream()
                         .map(server ->
                                 CompletableFuture.runAsync(
@@ -87,17 +87,17 @@ class LinkFaultTest {
                                                         .flap(
                                                                 server,
                                                                 Duration.ofSeconds(1),
-                                                                FLAPPING),
+                                                                FLAP_DURATION),
                                         Thread::startVirtualThread))
                         .toList();
-        CompletableFuture.allOf(flapping.toArray(CompletableFuture[]::new)).join();
+        CompletableFuture.allOf(flapTasks.toArray(CompletableFuture[]::new)).join();
 
-        cluster.lab().awaitReady(Cluster.PATIENCE);
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
         cluster.awaitRunning(VM);
-        cluster.awaitAnswer(guest);
+        cluster.awaitReachable(guest);
         await("no more decisions")
                 .during(Duration.ofSeconds(8))
-                .atMost(Cluster.PATIENCE)
+                .atMost(ClusterDriver.TIMEOUT)
                 .until(() -> List.of(cluster.epoch(VM), guest.bootId()), new Unchanged<>());
     }
 }

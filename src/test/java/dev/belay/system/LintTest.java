@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** {@code ./belay lint} finds mistakes in new files, and leaves the exempt ones alone. */
 @Tag("tools")
 class LintTest {
-    private static final String CONSOLE = "cluster-node/src/main/resources/dev/belay/console";
+    private static final String CONSOLE_DIRECTORY = "cluster-node/src/main/resources/dev/belay/console";
 
     @TempDir Path checkout;
 
@@ -35,15 +35,15 @@ class LintTest {
                     new.js     | export const same = 1 == 2 + 3;     | eqeqeq
                     new.js     | export const twice = (n) => 2 * n;  | TS7006
                     """)
-    void aMistakeInANewFileFails(String file, String text, String finding) throws IOException {
+    void failsOnMistakeInNewFile(String file, String text, String expectedRuleId) throws IOException {
         Files.writeString(checkout.resolve(file), text.translateEscapes());
 
-        assertThatThrownBy(this::lint).hasMessageContaining(finding);
+        assertThatThrownBy(this::lint).hasMessageContaining(expectedRuleId);
     }
 
     @Test
-    void aTypedFileMayImportLitHtmlAndAnExemptFile() throws IOException {
-        var console = Files.createDirectories(checkout.resolve(CONSOLE));
+    void typeCheckedFileMayImportExemptFiles() throws IOException {
+        var console = Files.createDirectories(checkout.resolve(CONSOLE_DIRECTORY));
         Files.writeString(console.resolve("words.js"), "export var twice = (n) => 2 * n;\n");
         Files.writeString(
                 console.resolve("new.js"),

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.lab.Lab;
-import dev.belay.lab.PartFault;
+import dev.belay.lab.ComponentFault;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
@@ -23,232 +23,232 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @Tag("lockstep")
 class LockstepTest {
-    private static final String VM = Twin.VM;
+    private static final String VM = LockstepVmDriver.VM;
 
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
     /** More than a server that answers without joining is given until it counts as lost. */
-    private static final Duration WIRE_IS_CUT = Duration.ofSeconds(20);
+    private static final Duration LINK_OUTAGE = Duration.ofSeconds(20);
 
     /** What lockstep does not compare, IPv6 say. */
-    private static final String HELD_BACK = "ether type != ";
+    private static final String UNCOMPARED_TRAFFIC_RULE = "ether type != ";
 
-    private static Cluster cluster;
-    private static Twin twin;
+    private static ClusterDriver cluster;
+    private static LockstepVmDriver lockstepVm;
 
     @BeforeAll
-    static void raiseAVm() {
-        cluster = new Cluster(LAB.lab());
-        twin = Twin.raise(LAB.lab());
+    static void createVm() {
+        cluster = new ClusterDriver(LAB.lab());
+        lockstepVm = LockstepVmDriver.create(LAB.lab());
     }
 
     @AfterAll
-    static void hangUp() {
-        if (twin != null) {
-            twin.close();
+    static void closeClient() {
+        if (lockstepVm != null) {
+            lockstepVm.close();
         }
     }
 
     @AfterEach
-    void nothingWasNoticedAndAllIsProtectedAgain() {
-        twin.awaitAllIsWell();
+    void restoreHealth() {
+        lockstepVm.restoreHealth();
     }
 
     /** All but one of them are the primary's: five failovers. */
     @Test
-    void sixQemusDieInARowOnOneConnection() {
-        for (int death = 1; death <= 6; death++) {
-            var primary = twin.primary();
-            var victim = death == 2 ? cluster.other(primary) : primary;
-            twin.goesUnnoticed(() -> twin.signal(victim, "KILL"), cluster.other(victim));
-            twin.awaitLockstep();
+    void connectionSurvivesSixConsecutiveQemuCrashes() {
+        for (int round = 1; round <= 6; round++) {
+            var primary = lockstepVm.primary();
+            var victim = round == 2 ? cluster.otherServer(primary) : primary;
+            lockstepVm.assertUninterruptedWithWrites(() -> lockstepVm.signal(victim, "KILL"), cluster.otherServer(victim));
+            lockstepVm.awaitLockstep();
         }
     }
 
     /** Most deaths come in the middle of a checkpoint, as there is hardly anything else. */
     @Test
-    void qemusMayDieWhileCheckpointsComeThick() {
-        var lines = twin.append();
-        try (var writer = new Chatter(twin.address(), 8);
+    void survivesQemuCrashesDuringFrequentCheckpoints() {
+        var lines = lockstepVm.append();
+        try (var writer = new ContinuousClient(lockstepVm.address(), 8);
                 // What port 9 replies differs between the copies, so each reply is a checkpoint.
-                var different = new Chatter(twin.address(), 9)) {
-            for (int death = 1; death <= 3; death++) {
-                var before = different.count();
-                await().atMost(Cluster.PATIENCE).until(() -> different.count() > before + 10);
-                var primary = twin.primary();
-                twin.goesOn(() -> twin.signal(primary, "KILL"), cluster.other(primary));
-                twin.awaitLockstep();
+                var divergentClient = new ContinuousClient(lockstepVm.address(), 9)) {
+            for (int round = 1; round <= 3; round++) {
+                var repliesBefore = divergentClient.replyCount();
+                await().atMost(ClusterDriver.TIMEOUT).until(() -> divergentClient.replyCount() > repliesBefore + 10);
+                var primary = lockstepVm.primary();
+                lockstepVm.assertUninterrupted(() -> lockstepVm.signal(primary, "KILL"), cluster.otherServer(primary));
+                lockstepVm.awaitLockstep();
             }
-            await().atMost(Cluster.PATIENCE)
+            await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
-                    .until(() -> twin.view().path("lockstep").path("diverged").asInt() > 10);
-            different.finish();
-            var written = writer.finish();
-            assertThat(written)
+                    .until(() -> lockstepVm.vmJson().path("lockstep").path("diverged").asInt() > 10);
+            divergentClient.finish();
+            var lineNumbers = writer.finish();
+            assertThat(lineNumbers)
                     .as("numbers of the lines on its disk, each the next")
                     .isNotEmpty()
                     .isEqualTo(
-                            LongStream.rangeClosed(lines + 1, lines + written.size())
+                            LongStream.rangeClosed(lines + 1, lines + lineNumbers.size())
                                     .mapToObj(Long::toString)
                                     .toList());
-            assertThat(twin.guest().lines()).isEqualTo(lines + written.size());
+            assertThat(lockstepVm.guest().lineCount()).isEqualTo(lines + lineNumbers.size());
         }
     }
 
     /** Until lockstep is reached the second copy is worth nothing: the guest boots anew. */
     @Test
-    void aQemuThatDiesInTheMiddleOfARaiseIsRaisedAgain() {
-        lower();
-        var lines = twin.append();
-        var boot = twin.guest().bootId().orElseThrow();
+    void restartsAndResyncsWhenQemuCrashesDuringSync() {
+        disableLockstep();
+        var lines = lockstepVm.append();
+        var bootId = lockstepVm.guest().bootId().orElseThrow();
         // The process is looked up now, as the raise may be over within a second.
-        var qemu = ProcessHandle.of(twin.qemu(twin.primary()).pid()).orElseThrow();
-        try (var gates = new OpenGates(LAB.lab(), VM)) {
-            post("/protect?level=system");
-            await().atMost(Cluster.PATIENCE)
+        var qemu = ProcessHandle.of(lockstepVm.qemu(lockstepVm.primary()).pid()).orElseThrow();
+        try (var filterMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
+            postVmAction("/protect?level=system");
+            await().atMost(ClusterDriver.TIMEOUT)
                     .pollInterval(Duration.ofMillis(10))
                     .ignoreExceptions()
-                    .until(() -> twin.view().path("progress").path("percent").asInt() > 0);
+                    .until(() -> lockstepVm.vmJson().path("progress").path("percent").asInt() > 0);
             qemu.destroyForcibly();
-            await().atMost(Cluster.PATIENCE)
+            await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
-                            assertThat(twin.qemus())
+                            assertThat(lockstepVm.qemus())
                                     .hasSize(2)
-                                    .noneMatch(copy -> copy.pid() == qemu.pid()));
-            twin.awaitLockstep();
-            gates.check();
+                                    .noneMatch(replica -> replica.pid() == qemu.pid()));
+            lockstepVm.awaitLockstep();
+            filterMonitor.check();
         }
-        raiseAnewAfterTheBoot();
-        assertThat(twin.guest().bootId().orElseThrow()).isNotEqualTo(boot);
-        assertThat(twin.append()).as("number of the next line").isEqualTo(lines + 1);
+        finishBootAndResync();
+        assertThat(lockstepVm.guest().bootId().orElseThrow()).isNotEqualTo(bootId);
+        assertThat(lockstepVm.append()).as("number of the next line").isEqualTo(lines + 1);
     }
 
     @Test
-    void aGuestThatBootsInLockstepAnswers() {
-        var lines = twin.append();
+    void guestThatBootsInLockstepBecomesReachable() {
+        var lines = lockstepVm.append();
 
         bootIntoLockstep();
 
-        await().atMost(Cluster.PATIENCE.multipliedBy(3)).until(twin.guest()::answers);
-        raiseAnewAfterTheBoot();
-        assertThat(twin.append()).as("number of the next line").isEqualTo(lines + 1);
+        await().atMost(ClusterDriver.TIMEOUT.multipliedBy(3)).until(lockstepVm.guest()::isReachable);
+        finishBootAndResync();
+        assertThat(lockstepVm.append()).as("number of the next line").isEqualTo(lines + 1);
     }
 
     /** Otherwise each checkpoint waits 40 ms for an acknowledgement of TCP. */
     @Test
-    void noMessageBetweenTheTwoQemusIsHeldBack() {
-        await().atMost(Cluster.PATIENCE)
+    void allQemuConnectionsUseTcpNoDelay() {
+        await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(twin.qemus())
+                        assertThat(lockstepVm.qemus())
                                 .hasSize(2)
                                 .allSatisfy(qemu ->
-                                        assertThat(TcpConnections.noDelay(qemu.pid()))
+                                        assertThat(TcpConnections.noDelayFlags(qemu.pid()))
                                                 .as("TCP_NODELAY on %s", qemu.node())
                                                 .containsOnly(true)));
     }
 
     @Test
-    void aQemuThatHangsIsLeftBehind() {
-        var primary = twin.primary();
-        twin.goesUnnoticed(() -> twin.signal(cluster.other(primary), "STOP"), primary);
-        twin.awaitLockstep();
-        twin.goesUnnoticed(() -> twin.signal(primary, "STOP"), cluster.other(primary));
+    void otherReplicaContinuesWhenQemuHangs() {
+        var primary = lockstepVm.primary();
+        lockstepVm.assertUninterruptedWithWrites(() -> lockstepVm.signal(cluster.otherServer(primary), "STOP"), primary);
+        lockstepVm.awaitLockstep();
+        lockstepVm.assertUninterruptedWithWrites(() -> lockstepVm.signal(primary, "STOP"), cluster.otherServer(primary));
     }
 
     /** It loses the first one, too, and must not be chosen for being quicker to say so. */
     @Test
-    void aSecondServerThatCannotWriteIsLeftBehind() {
-        for (var fault : List.of(PartFault.DISK_ERROR, PartFault.DISK_READ_ONLY)) {
-            var primary = twin.primary();
-            var secondary = twin.secondary();
-            twin.goesUnnoticed(() -> LAB.lab().fail(secondary, fault), primary);
+    void dropsSecondaryWhoseDiskFails() {
+        for (var fault : List.of(ComponentFault.DISK_ERROR, ComponentFault.DISK_READ_ONLY)) {
+            var primary = lockstepVm.primary();
+            var secondary = lockstepVm.secondary();
+            lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().fail(secondary, fault), primary);
             cluster.repair(secondary);
-            twin.awaitLockstep();
+            lockstepVm.awaitLockstep();
         }
     }
 
     /** QEMU acknowledges what did not fit there: were that copy kept, a failover would lose it. */
     @Test
-    void aSecondDiskThatMissedAWriteIsGivenUp() {
-        var primary = twin.primary();
-        var secondary = twin.secondary();
-        var lines = twin.append();
-        LAB.lab().fail(secondary, PartFault.DISK_FULL);
-        try (var writer = new Chatter(twin.address(), 8)) {
-            await().atMost(Cluster.PATIENCE)
+    void leavesLockstepWhenWriteFailsOnSecondaryDisk() {
+        var primary = lockstepVm.primary();
+        var secondary = lockstepVm.secondary();
+        var lines = lockstepVm.append();
+        LAB.lab().fail(secondary, ComponentFault.DISK_FULL);
+        try (var writer = new ContinuousClient(lockstepVm.address(), 8)) {
+            await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
-                    .until(() -> !twin.view().path("state").asText().equals("Lockstep"));
-            assertThat(twin.primary()).isEqualTo(primary);
+                    .until(() -> !lockstepVm.vmJson().path("state").asText().equals("Lockstep"));
+            assertThat(lockstepVm.primary()).isEqualTo(primary);
             cluster.repair(secondary);
-            twin.awaitLockstep();
+            lockstepVm.awaitLockstep();
             lines += writer.finish().size();
         }
         // It goes on there, and what it only remembers does not count.
-        twin.goesOn(() -> twin.signal(primary, "KILL"), secondary);
+        lockstepVm.assertUninterrupted(() -> lockstepVm.signal(primary, "KILL"), secondary);
         bootIntoLockstep();
-        raiseAnewAfterTheBoot();
-        assertThat(twin.guest().lines()).isEqualTo(lines);
+        finishBootAndResync();
+        assertThat(lockstepVm.guest().lineCount()).isEqualTo(lines);
     }
 
     @Test
     @Tag("smoke")
-    void twoThatLoseEachOtherAreOneAfterwards() {
-        var primary = twin.primary();
-        var secondary = twin.secondary();
-        var loser = twin.qemu(primary);
-        var winner = twin.qemu(secondary);
-        try (var gates = new OpenGates(LAB.lab(), VM)) {
-            twin.goesUnnoticed(() -> cluster.lab().cut(primary, Lab.Direction.BOTH), secondary);
+    void onlySecondarySurvivesWhenPrimaryIsPartitioned() {
+        var primary = lockstepVm.primary();
+        var secondary = lockstepVm.secondary();
+        var loser = lockstepVm.qemu(primary);
+        var winner = lockstepVm.qemu(secondary);
+        try (var filterMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
+            lockstepVm.assertUninterruptedWithWrites(() -> cluster.lab().cut(primary, Lab.Direction.BOTH), secondary);
             // Nobody can tell it: it stands still by itself.
-            await().atMost(Cluster.PATIENCE)
+            await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(cluster.lab().runningQemus(VM)).containsExactly(winner));
             cluster.lab().heal(primary);
-            Twin.awaitKilled(loser);
-            assertThat(twin.qemus()).contains(winner);
-            assertThat(gates.looks()).isPositive();
-            gates.check();
+            LockstepVmDriver.awaitKilled(loser);
+            assertThat(lockstepVm.qemus()).contains(winner);
+            assertThat(filterMonitor.sampleCount()).isPositive();
+            filterMonitor.check();
         }
     }
 
     /** Both live, both hear the quorum and both ask to go on. */
     @Test
-    void twoThatOnlyDoNotHearEachOtherAreOneAfterwards() {
+    void onlyOneReplicaSurvivesWhenLinkBetweenServersIsCut() {
         awaitLeaderAmong(List.of("witness"));
-        var primary = twin.primary();
-        var before = twin.view().path("failovers").asInt();
-        var lives = lives();
-        var copies = twin.qemus();
-        try (var gates = new OpenGates(LAB.lab(), VM)) {
-            twin.goesUnnoticed(
+        var primary = lockstepVm.primary();
+        var failoversBefore = lockstepVm.vmJson().path("failovers").asInt();
+        var initialNodeState = pidsAndIncarnations();
+        var replicas = lockstepVm.qemus();
+        try (var filterMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
+            lockstepVm.assertUninterruptedWithWrites(
                     () -> {
-                        cluster.lab().cut(primary, cluster.other(primary), Lab.Direction.BOTH);
-                        await().atMost(Cluster.PATIENCE)
+                        cluster.lab().cut(primary, cluster.otherServer(primary), Lab.Direction.BOTH);
+                        await().atMost(ClusterDriver.TIMEOUT)
                                 .ignoreExceptions()
-                                .until(() -> twin.view().path("failovers").asInt() > before);
+                                .until(() -> lockstepVm.vmJson().path("failovers").asInt() > failoversBefore);
                     },
                     "");
-            var winner = twin.primary();
-            copies.stream().filter(copy -> !copy.node().equals(winner)).forEach(Twin::awaitKilled);
-            assertThat(twin.qemu(winner)).isIn(copies);
+            var winner = lockstepVm.primary();
+            replicas.stream().filter(replica -> !replica.node().equals(winner)).forEach(LockstepVmDriver::awaitKilled);
+            assertThat(lockstepVm.qemu(winner)).isIn(replicas);
             // Each is heard by the witness, so nobody is lost, however long it takes.
-            await().during(WIRE_IS_CUT)
-                    .atMost(Cluster.PATIENCE)
-                    .untilAsserted(() -> assertThat(lives()).isEqualTo(lives));
-            assertThat(gates.looks()).isPositive();
-            gates.check();
+            await().during(LINK_OUTAGE)
+                    .atMost(ClusterDriver.TIMEOUT)
+                    .untilAsserted(() -> assertThat(pidsAndIncarnations()).isEqualTo(initialNodeState));
+            assertThat(filterMonitor.sampleCount()).isPositive();
+            filterMonitor.check();
         }
-        twin.assertFlawless();
+        lockstepVm.assertNoClientErrors();
         cluster.lab().heal(primary);
     }
 
     /** The process of each node, and the life of each server. */
-    private static List<Object> lives() {
+    private static List<Object> pidsAndIncarnations() {
         return cluster.lab().status().nodes().stream()
                 .<Object>map(node ->
                         List.of(
                                 node.name(),
-                                node.jvm(),
+                                node.jvmPid(),
                                 LAB.lab()
                                         .get("/api/v1/servers/" + node.name())
                                         .orElseThrow()
@@ -258,46 +258,46 @@ class LockstepTest {
     }
 
     @Test
-    void theLevelChangesAndTheGuestMovesUnderAConnection() {
-        var primary = twin.primary();
-        assertThat(gate(primary)).contains(HELD_BACK);
-        twin.goesUnnoticed(LockstepTest::lower, primary);
-        await().atMost(Cluster.PATIENCE)
+    void connectionSurvivesLevelChangesAndSwitchover() {
+        var primary = lockstepVm.primary();
+        assertThat(packetFilterRules(primary)).contains(UNCOMPARED_TRAFFIC_RULE);
+        lockstepVm.assertUninterruptedWithWrites(LockstepTest::disableLockstep, primary);
+        await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(gate(primary))
+                        assertThat(packetFilterRules(primary))
                                 .contains("iifname @open accept")
-                                .doesNotContain(HELD_BACK));
-        post("/protect?level=system");
-        twin.awaitLockstep();
-        twin.goesUnnoticed(twin::switchOver, cluster.other(primary));
+                                .doesNotContain(UNCOMPARED_TRAFFIC_RULE));
+        postVmAction("/protect?level=system");
+        lockstepVm.awaitLockstep();
+        lockstepVm.assertUninterruptedWithWrites(lockstepVm::switchOver, cluster.otherServer(primary));
     }
 
     /** Opened by hand, as it would be if both copies were told to go on. */
     @Test
-    void whoeverLooksAtGatesSeesThatASecondOneIsOpen() {
-        var secondary = twin.secondary();
+    void monitorDetectsSecondOpenPacketFilter() {
+        var secondary = lockstepVm.secondary();
         var table = nft(secondary, "list tables netdev").strip().split(" ")[2];
         var tap =
-                await().atMost(Cluster.PATIENCE)
-                        .until(() -> LAB.lab().openTaps(twin.primary()), open -> !open.isEmpty())
+                await().atMost(ClusterDriver.TIMEOUT)
+                        .until(() -> LAB.lab().openTaps(lockstepVm.primary()), taps -> !taps.isEmpty())
                         .getFirst();
-        try (var gates = new OpenGates(LAB.lab(), VM)) {
-            await().atMost(Cluster.PATIENCE).until(() -> gates.looks() > 0);
-            gates.check();
-            await().atMost(Cluster.PATIENCE)
+        try (var filterMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
+            await().atMost(ClusterDriver.TIMEOUT).until(() -> filterMonitor.sampleCount() > 0);
+            filterMonitor.check();
+            await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() -> {
                         nft(
                                 secondary,
                                 "add element netdev " + table + " open { " + tap + " timeout 2s }");
-                        assertThatThrownBy(gates::check)
+                        assertThatThrownBy(filterMonitor::check)
                                 .hasMessageContaining("ran behind open gates");
                     });
         }
-        await().atMost(Cluster.PATIENCE).until(() -> LAB.lab().openTaps(secondary).isEmpty());
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> LAB.lab().openTaps(secondary).isEmpty());
     }
 
     /** The rules for what guests send there. */
-    private static String gate(String server) {
+    private static String packetFilterRules(String server) {
         return nft(server, "list ruleset");
     }
 
@@ -320,44 +320,44 @@ class LockstepTest {
     }
 
     @Test
-    void theServerOfThePrimaryIsEmptiedUnderAConnection() {
-        var emptied = twin.primary();
-        twin.goesUnnoticed(() -> cluster.tell(emptied, "/maintenance"), cluster.other(emptied));
-        await().atMost(Cluster.PATIENCE)
+    void connectionSurvivesEvacuationOfPrimaryServer() {
+        var evacuatedServer = lockstepVm.primary();
+        lockstepVm.assertUninterruptedWithWrites(() -> cluster.postServerAction(evacuatedServer, "/maintenance"), cluster.otherServer(evacuatedServer));
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() -> {
-                    var maintenance = cluster.node(emptied).path("maintenance");
+                    var maintenance = cluster.node(evacuatedServer).path("maintenance");
                     assertThat(maintenance.path("empty").asBoolean())
                             .as("%s", maintenance)
                             .isTrue();
                     assertThat(maintenance.path("unprotected").path(0).asText()).isEqualTo(VM);
                 });
-        cluster.awaitOneCopy(VM);
-        await().atMost(Cluster.PATIENCE)
+        cluster.awaitSingleQemu(VM);
+        await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> {
-                    var vm = twin.view();
+                    var vm = lockstepVm.vmJson();
                     assertThat(vm.path("protection").asText()).isEqualTo("DEGRADED");
                     assertThat(vm.path("explanation").asText())
-                            .contains("belay server activate " + emptied);
+                            .contains("belay server activate " + evacuatedServer);
                 });
 
-        twin.goesUnnoticed(
+        lockstepVm.assertUninterruptedWithWrites(
                 () -> {
-                    LAB.lab().kill(emptied);
-                    LAB.lab().start(emptied);
-                    LAB.lab().awaitReady(emptied, Cluster.PATIENCE);
+                    LAB.lab().kill(evacuatedServer);
+                    LAB.lab().start(evacuatedServer);
+                    LAB.lab().awaitReady(evacuatedServer, ClusterDriver.TIMEOUT);
                 },
-                cluster.other(emptied));
-        await().atMost(Cluster.PATIENCE)
+                cluster.otherServer(evacuatedServer));
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> cluster.node(emptied).path("state").asText().equals("maintenance"));
+                .until(() -> cluster.node(evacuatedServer).path("state").asText().equals("maintenance"));
 
-        twin.goesUnnoticed(
+        lockstepVm.assertUninterruptedWithWrites(
                 () -> {
-                    cluster.tell(emptied, "/activate");
-                    twin.awaitLockstep();
+                    cluster.postServerAction(evacuatedServer, "/activate");
+                    lockstepVm.awaitLockstep();
                 },
-                cluster.other(emptied));
+                cluster.otherServer(evacuatedServer));
     }
 
     /**
@@ -365,77 +365,77 @@ class LockstepTest {
      * what decides for the VM, until it dies.
      */
     @Test
-    void theJournalIsLedFromNeitherOfItsServersAndNothingHappensWhenTheArbiterDies() {
-        var pair = pair();
+    void lockstepSurvivesWitnessLossAndWitnessBecomesLeaderAgain() {
+        var initialState = lockstepState();
         // So that one of them leads first, and keeps that when the witness is back.
         LAB.lab().kill("witness");
         try {
             awaitLeaderAmong(LAB.lab().servers());
             // Somebody else decides for it by now, and knows it as it was.
-            twin.goesUnnoticed(
+            lockstepVm.assertUninterruptedWithWrites(
                     () ->
-                            await().atMost(Cluster.PATIENCE)
+                            await().atMost(ClusterDriver.TIMEOUT)
                                     .ignoreExceptions()
-                                    .until(() -> twin.view().path("current").asBoolean()),
+                                    .until(() -> lockstepVm.vmJson().path("current").asBoolean()),
                     "");
-            assertThat(pair()).isEqualTo(pair);
+            assertThat(lockstepState()).isEqualTo(initialState);
         } finally {
             LAB.lab().start("witness");
         }
-        LAB.lab().awaitReady(Cluster.PATIENCE);
+        LAB.lab().awaitReady(ClusterDriver.TIMEOUT);
         awaitLeaderAmong(List.of("witness"));
-        twin.assertFlawless();
+        lockstepVm.assertNoClientErrors();
     }
 
     /** Who runs it, by which rights and in which processes, and how often it went elsewhere. */
-    private static List<Object> pair() {
-        var vm = twin.view();
+    private static List<Object> lockstepState() {
+        var vm = lockstepVm.vmJson();
         return List.of(
                 vm.path("state").asText(),
                 vm.path("primary").asText(),
                 vm.path("secondary").asText(),
                 vm.path("epoch").asLong(),
                 vm.path("failovers").asInt(),
-                twin.qemus());
+                lockstepVm.qemus());
     }
 
     /** For long: one that handed over before rests first. */
     private static void awaitLeaderAmong(List<String> nodes) {
-        await().atMost(Cluster.PATIENCE.multipliedBy(2))
+        await().atMost(ClusterDriver.TIMEOUT.multipliedBy(2))
                 .ignoreExceptions()
                 .untilAsserted(() -> assertThat(cluster.journalLeader()).isIn(nodes));
     }
 
     /** Reboots the VM, and returns once it is in lockstep. Its guest may still be booting then. */
     private static void bootIntoLockstep() {
-        post("/stop?kill=true");
-        await().atMost(Cluster.PATIENCE)
+        postVmAction("/stop?kill=true");
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> twin.view().path("state").asText().equals("Stopped"));
-        post("/start");
-        twin.awaitLockstep();
+                .until(() -> lockstepVm.vmJson().path("state").asText().equals("Stopped"));
+        postVmAction("/start");
+        lockstepVm.awaitLockstep();
     }
 
     /**
      * Lets the guest end its boot on one server. In lockstep an emulated guest boots slower, for
      * minutes on a busy machine, and its second copy may not survive that.
      */
-    private static void raiseAnewAfterTheBoot() {
-        lower();
-        cluster.awaitAnswer(twin.guest());
-        post("/protect?level=system");
-        twin.awaitLockstep();
-        twin.connectAnew();
+    private static void finishBootAndResync() {
+        disableLockstep();
+        cluster.awaitReachable(lockstepVm.guest());
+        postVmAction("/protect?level=system");
+        lockstepVm.awaitLockstep();
+        lockstepVm.reconnect();
     }
 
-    private static void lower() {
-        post("/protect?level=restart");
-        cluster.awaitOneCopy(VM);
+    private static void disableLockstep() {
+        postVmAction("/protect?level=restart");
+        cluster.awaitSingleQemu(VM);
         cluster.awaitRunning(VM);
     }
 
-    private static void post(String what) {
-        assertThat(Api.call(LAB.lab(), "POST", "/api/v1/vms/" + VM + what, "").status())
+    private static void postVmAction(String actionPath) {
+        assertThat(RawApi.call(LAB.lab(), "POST", "/api/v1/vms/" + VM + actionPath, "").status())
                 .isEqualTo(202);
     }
 }

@@ -13,9 +13,9 @@ class MavenSetupTest {
     @TempDir Path bin;
     @TempDir Path cache;
 
-    private String buildAfter(String download) throws IOException {
-        Script.standIn(
-                bin, "mvn", "#!/bin/sh\n[ \"$1\" != verify ] || exec echo built\n" + download);
+    private String buildWith(String downloadScript) throws IOException {
+        Script.installFake(
+                bin, "mvn", "#!/bin/sh\n[ \"$1\" != verify ] || exec echo built\n" + downloadScript);
         return Script.run(
                 "env",
                 "PATH=" + bin + ":" + System.getenv("PATH"),
@@ -25,20 +25,20 @@ class MavenSetupTest {
     }
 
     @Test
-    void aFailedDownloadFallsBackToTheInstalledMaven() throws IOException {
-        assertThat(buildAfter("echo no route; exit 1")).contains("could not download", "built");
+    void fallsBackToInstalledMavenWhenDownloadFails() throws IOException {
+        assertThat(buildWith("echo no route; exit 1")).contains("could not download", "built");
         assertThat(cache.resolve("maven.log")).hasContent("no route");
     }
 
     @Test
-    void aDownloadWithTheWrongChecksumStopsTheBuild() {
-        var download =
+    void stopsBuildWhenDownloadHasWrongChecksum() {
+        var downloadScript =
                 """
                 version=$(echo "$*" | sed 's/.*apache-maven://; s/:.*//')
                 echo damaged >"apache-maven-$version-bin.zip"
                 """;
 
-        assertThatThrownBy(() -> buildAfter(download))
+        assertThatThrownBy(() -> buildWith(downloadScript))
                 .hasMessageContaining("SHA-512")
                 .hasMessageNotContaining("No such file")
                 .hasMessageNotContaining("built");

@@ -22,157 +22,157 @@ class MirrorTest {
 
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
-    private static Cluster cluster;
-    private static CopiedVm copied;
-    private static Guest guest;
+    private static ClusterDriver cluster;
+    private static MirroredVmDriver mirroredVm;
+    private static GuestClient guest;
 
     @BeforeAll
-    static void createAVm() {
-        cluster = new Cluster(LAB.lab());
-        copied = CopiedVm.create(cluster, VM);
-        guest = copied.guest();
+    static void createVm() {
+        cluster = new ClusterDriver(LAB.lab());
+        mirroredVm = MirroredVmDriver.create(cluster, VM);
+        guest = mirroredVm.guest();
     }
 
     @AfterEach
-    void allIsProtectedAgain() {
+    void restoreProtection() {
         var lab = cluster.lab();
         for (var node : lab.nodes()) {
             lab.start(node);
             lab.heal(node);
         }
-        lab.awaitReady(Cluster.PATIENCE);
-        copied.awaitMirrored();
+        lab.awaitReady(ClusterDriver.TIMEOUT);
+        mirroredVm.awaitMirrored();
     }
 
     /** Then it is filled anew, and as good as before. */
     @Test
     @Tag("smoke")
-    void theLossOfTheCopyIsNotNoticedAndThatOfItsServerStartsItFromTheNextCopy() {
-        var holder = cluster.other(cluster.server(VM));
-        copied.goesOn(() -> cluster.lab().kill(holder));
-        await().atMost(Cluster.PATIENCE).until(() -> cluster.vm(VM).path("secondary").isNull());
-        cluster.lab().start(holder);
-        copied.awaitMirrored();
-        copied.startsElsewhere(() -> cluster.lab().kill(cluster.server(VM)));
+    void survivesMirrorLossAndFailsOverToResyncedMirror() {
+        var mirrorServer = cluster.otherServer(cluster.serverOf(VM));
+        mirroredVm.assertUninterrupted(() -> cluster.lab().kill(mirrorServer));
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> cluster.vm(VM).path("secondary").isNull());
+        cluster.lab().start(mirrorServer);
+        mirroredVm.awaitMirrored();
+        mirroredVm.assertFailsOver(() -> cluster.lab().kill(cluster.serverOf(VM)));
     }
 
     /** Its disks get there, too; then it has a new copy of them. */
     @Test
     @Tag("smoke")
-    void itLeavesAServerInMaintenanceWithoutNoticing() {
-        var emptied = cluster.server(VM);
+    void maintenanceMigratesVmWithoutInterruption() {
+        var evacuatedServer = cluster.serverOf(VM);
         try {
-            copied.goesOn(() -> {
-                cluster.tell(emptied, "/maintenance");
-                cluster.awaitEmpty(emptied);
+            mirroredVm.assertUninterrupted(() -> {
+                cluster.postServerAction(evacuatedServer, "/maintenance");
+                cluster.awaitEvacuated(evacuatedServer);
             });
-            assertThat(cluster.server(VM)).isEqualTo(cluster.other(emptied));
+            assertThat(cluster.serverOf(VM)).isEqualTo(cluster.otherServer(evacuatedServer));
             assertThat(cluster.vm(VM).path("level").asText()).isEqualTo("RESTART");
         } finally {
-            cluster.tell(emptied, "/activate");
+            cluster.postServerAction(evacuatedServer, "/activate");
         }
     }
 
     @Test
-    void aServerThatIsCutOffIsReplaced() {
-        var before = cluster.server(VM);
-        copied.startsElsewhere(() -> cluster.lab().cut(before, Lab.Direction.BOTH));
-        cluster.lab().heal(before);
+    void failsOverFromPartitionedServer() {
+        var server = cluster.serverOf(VM);
+        mirroredVm.assertFailsOver(() -> cluster.lab().cut(server, Lab.Direction.BOTH));
+        cluster.lab().heal(server);
     }
 
     @Test
-    void aWireThatIsCutBetweenThemCostsTheCopyAlone() {
-        var server = cluster.server(VM);
-        copied.goesOn(() -> {
-            cluster.lab().cut(server, cluster.other(server), Lab.Direction.BOTH);
-            await().atMost(Cluster.PATIENCE).until(() -> cluster.vm(VM).path("secondary").isNull());
+    void keepsRunningWithoutMirrorWhenLinkBetweenServersIsCut() {
+        var server = cluster.serverOf(VM);
+        mirroredVm.assertUninterrupted(() -> {
+            cluster.lab().cut(server, cluster.otherServer(server), Lab.Direction.BOTH);
+            await().atMost(ClusterDriver.TIMEOUT).until(() -> cluster.vm(VM).path("secondary").isNull());
         });
-        assertThat(cluster.server(VM)).isEqualTo(server);
+        assertThat(cluster.serverOf(VM)).isEqualTo(server);
     }
 
     @Test
-    void aQemuThatDiesStartsAgainWhereItWas() {
-        var before = cluster.vm(VM);
+    void restartsOnSameServerWhenQemuCrashes() {
+        var initialState = cluster.vm(VM);
         var lines = guest.append("kept").orElseThrow();
         var qemu = cluster.lab().qemus(VM).getFirst();
         ProcessHandle.of(qemu.pid()).orElseThrow().destroyForcibly();
-        cluster.awaitNewer(VM, before.path("epoch").asLong(), guest);
-        assertThat(cluster.server(VM)).isEqualTo(before.path("primary").asText());
-        assertThat(guest.lines()).isEqualTo(lines);
+        cluster.awaitNewerEpoch(VM, initialState.path("epoch").asLong(), guest);
+        assertThat(cluster.serverOf(VM)).isEqualTo(initialState.path("primary").asText());
+        assertThat(guest.lineCount()).isEqualTo(lines);
     }
 
     @Test
-    void theNodesProcessesMayDie() {
+    void survivesNodeProcessCrashes() {
         for (var node : cluster.lab().servers()) {
-            copied.goesOn(() -> {
+            mirroredVm.assertUninterrupted(() -> {
                 cluster.lab().crash(node);
-                cluster.lab().awaitReady(node, Cluster.PATIENCE);
+                cluster.lab().awaitReady(node, ClusterDriver.TIMEOUT);
             });
             assertThat(cluster.vm(VM).path("secondary").isNull()).isFalse();
         }
     }
 
     @Test
-    void theLevelChangesUnderAConnection() {
-        var boot = guest.bootId();
-        copied.goesOn(() -> {
-            copied.protect("system");
-            await().atMost(Cluster.PATIENCE)
+    void connectionSurvivesLevelChanges() {
+        var bootId = guest.bootId();
+        mirroredVm.assertUninterrupted(() -> {
+            mirroredVm.setProtectionLevel("system");
+            await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
                     .until(() -> cluster.vm(VM).path("state").asText().equals("Lockstep"));
-            copied.protect("restart");
-            copied.awaitMirrored();
+            mirroredVm.setProtectionLevel("restart");
+            mirroredVm.awaitMirrored();
         });
-        assertThat(guest.bootId()).isEqualTo(boot);
+        assertThat(guest.bootId()).isEqualTo(bootId);
     }
 
     @Test
     @Tag("smoke")
-    void bothServersLosePower() {
+    void keepsDataWhenAllNodesLosePower() {
         var lines = guest.append("kept").orElseThrow();
         var epoch = cluster.epoch(VM);
         cluster.lab().nodes().forEach(cluster.lab()::kill);
         cluster.lab().nodes().forEach(cluster.lab()::start);
-        cluster.lab().awaitReady(Cluster.PATIENCE);
-        cluster.awaitNewer(VM, epoch, guest);
-        assertThat(guest.lines()).isEqualTo(lines);
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
+        cluster.awaitNewerEpoch(VM, epoch, guest);
+        assertThat(guest.lineCount()).isEqualTo(lines);
     }
 
-    private static void stop() {
-        copied.call("/stop");
-        await().atMost(Cluster.PATIENCE)
+    private static void stopVm() {
+        mirroredVm.postAction("/stop");
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> cluster.vm(VM).path("state").asText().equals("Stopped"));
     }
 
     /** Made anew from its image, it would be copied over the good one. */
     @Test
-    void aCopyThatWasLostWhileItWasStoppedIsMadeFromTheOther() throws IOException {
+    void startsFromOtherCopyWhenStoppedVmLosesOneDiskCopy() throws IOException {
         var lines = guest.append("kept").orElseThrow();
-        stop();
-        var first = cluster.lab().servers().getFirst();
-        var disks = cluster.lab().disks(first);
+        stopVm();
+        var firstServer = cluster.lab().servers().getFirst();
+        var disks = cluster.lab().disksDirectory(firstServer);
         Files.move(disks.resolve("legs").resolve(VM), disks.resolve("lost"));
-        copied.call("/start");
-        cluster.awaitAnswer(guest);
-        assertThat(cluster.server(VM)).isEqualTo(cluster.other(first));
+        mirroredVm.postAction("/start");
+        cluster.awaitReachable(guest);
+        assertThat(cluster.serverOf(VM)).isEqualTo(cluster.otherServer(firstServer));
         // Both have as much room, so the one without it is asked first.
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(cluster.lab().log(first))
+                        assertThat(cluster.lab().log(firstServer))
                                 .content()
                                 .containsPattern(VM + " is missing from \\S+"));
-        assertThat(guest.lines()).isEqualTo(lines);
+        assertThat(guest.lineCount()).isEqualTo(lines);
     }
 
     @Test
-    void aStoppedOneStartsFromEither() {
+    void stoppedVmStartsFromEitherCopy() {
         var lines = guest.append("kept").orElseThrow();
-        var server = cluster.server(VM);
-        stop();
+        var server = cluster.serverOf(VM);
+        stopVm();
         cluster.lab().kill(server);
         // One that might have been told to start it has to be waited for.
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() ->
                         cluster.lab()
@@ -181,9 +181,9 @@ class MirrorTest {
                                 .path("state")
                                 .asText()
                                 .equals("fenced"));
-        copied.call("/start");
-        cluster.awaitAnswer(guest);
-        assertThat(cluster.server(VM)).isEqualTo(cluster.other(server));
-        assertThat(guest.lines()).isEqualTo(lines);
+        mirroredVm.postAction("/start");
+        cluster.awaitReachable(guest);
+        assertThat(cluster.serverOf(VM)).isEqualTo(cluster.otherServer(server));
+        assertThat(guest.lineCount()).isEqualTo(lines);
     }
 }

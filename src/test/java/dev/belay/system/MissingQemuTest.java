@@ -19,18 +19,18 @@ class MissingQemuTest {
     static final LabExtension LAB =
             new LabExtension("noqemu", Map.of("BELAY_QEMU", "/no/such/qemu-system-x86_64"));
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    void theServersSayItAndAVmThatNoneOfThemCanRunIsRefused() {
-        await().atMost(Cluster.PATIENCE)
+    void logsMissingQemuAndRejectsVm() {
+        await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(cluster.lab().lastLogLines("alpha", 400))
                                 .anyMatch(line ->
                                         line.contains("this server cannot run VMs")
                                                 && line.contains("/no/such/qemu-system")));
 
-        awaitRefused(
+        awaitRejected(
                 ControlPlaneLossTest.spec("hopeless"),
                 "alpha",
                 "bravo",
@@ -38,154 +38,154 @@ class MissingQemuTest {
                 "/no/such/qemu-system",
                 "Install");
         assertThat(cluster.lab().get("/api/v1/vms/hopeless")).as("nothing changed").isEmpty();
-        cluster.lab().awaitReady(Cluster.PATIENCE);
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
     }
 
     @Test
-    void aVmRunsOnTheOneServerThatHasItAndTheOtherIsRefusedByName() throws IOException {
-        try (var _ = with("alpha", System.getenv("BELAY_QEMU"))) {
-            cluster.create("modest", TestVm.Disk.NONE);
+    void usesServerWithQemuAndRejectsVmPinnedToOtherServer() throws IOException {
+        try (var _ = overrideQemu("alpha", System.getenv("BELAY_QEMU"))) {
+            cluster.createVm("modest", TestVm.Disk.NONE);
             assertThat(cluster.lab().serversRunning("modest")).containsExactly("alpha");
-            var answer =
-                    awaitRefused(
+            var response =
+                    awaitRejected(
                             ControlPlaneLossTest.spec("hopeless", "bravo"),
                             "bravo",
                             "QEMU is missing");
-            assertThat(answer.detail()).doesNotContain("alpha");
-            cluster.delete("modest");
+            assertThat(response.errorText()).doesNotContain("alpha");
+            cluster.deleteVm("modest");
         }
     }
 
     /** The other server has at least a copy of its disks: for that any QEMU will do. */
     @Test
-    void aVmIsNotRaisedWithAQemuThatRunsNothingInLockstepAndSaysWhy() throws IOException {
-        var deaf = "case \" $* \" in *' -incoming '*) echo it hears nothing >&2; exit 1 ;; esac";
-        try (var _ = with("alpha", System.getenv("BELAY_QEMU"))) {
-            try (var _ = with("bravo", program("deaf", deaf))) {
+    void skipsLockstepWithExplanationWhenQemuSelfTestFails() throws IOException {
+        var rejectIncoming = "case \" $* \" in *' -incoming '*) echo it hears nothing >&2; exit 1 ;; esac";
+        try (var _ = overrideQemu("alpha", System.getenv("BELAY_QEMU"))) {
+            try (var _ = overrideQemu("bravo", writeQemuWrapper("deaf", rejectIncoming))) {
                 var vm =
                         TestVm.of("single")
                                 .withLevel("SYSTEM")
                                 .withDisk(TestVm.Disk.MIRRORED)
-                                .withAwait(Cluster.PATIENCE);
-                var guest = new Guest(cluster.lab().vm(vm).address());
+                                .withBootTimeout(ClusterDriver.TIMEOUT);
+                var guest = new GuestClient(cluster.lab().createVm(vm).address());
                 awaitExplanation("self-test failed on bravo");
                 awaitExplanation("mirrored to server");
-                await().atMost(Cluster.PATIENCE)
+                await().atMost(ClusterDriver.TIMEOUT)
                         .ignoreExceptions()
                         .untilAsserted(() ->
                                 assertThat(cluster.node("bravo").path("explanation").asText())
                                         .contains("Lockstep is unavailable", "self-test failed"));
-                cluster.awaitAnswer(guest);
-                cluster.awaitOneCopy("single");
-                cluster.delete("single");
+                cluster.awaitReachable(guest);
+                cluster.awaitSingleQemu("single");
+                cluster.deleteVm("single");
             }
         }
     }
 
     /** Another version of QEMU may not understand what the first one sends of a guest that runs. */
     @Test
-    void aVmThatCannotGoWhileItRunsStaysUntilItsRestartIsAskedFor() throws IOException {
-        var newer =
+    void maintenanceRestartsUnmigratableVmOnlyOnRequest() throws IOException {
+        var reportNewerVersion =
                 "case \" $* \" in *' --version '*) echo QEMU emulator version 11.99.0; exit ;; esac";
-        try (var _ = with("alpha", System.getenv("BELAY_QEMU"))) {
-            try (var _ = with("bravo", program("newer", newer))) {
+        try (var _ = overrideQemu("alpha", System.getenv("BELAY_QEMU"))) {
+            try (var _ = overrideQemu("bravo", writeQemuWrapper("newer", reportNewerVersion))) {
                 // Start on the newer QEMU, because migration in the other direction is allowed.
-                cluster.tell("alpha", "/maintenance");
-                var guest = cluster.createWithALine("stays");
-                cluster.tell("alpha", "/activate");
-                var emptied = cluster.server("stays");
+                cluster.postServerAction("alpha", "/maintenance");
+                var guest = cluster.createVmWithOneLine("stays");
+                cluster.postServerAction("alpha", "/activate");
+                var evacuatedServer = cluster.serverOf("stays");
                 var epoch = cluster.epoch("stays");
 
-                cluster.tell(emptied, "/maintenance");
-                await().atMost(Cluster.PATIENCE)
+                cluster.postServerAction(evacuatedServer, "/maintenance");
+                await().atMost(ClusterDriver.TIMEOUT)
                         .ignoreExceptions()
                         .untilAsserted(() -> {
-                            var left =
-                                    cluster.node(emptied)
+                            var remainingVm =
+                                    cluster.node(evacuatedServer)
                                             .path("maintenance")
                                             .path("remaining")
                                             .path(0);
-                            assertThat(left.path("vm").asText()).isEqualTo("stays");
-                            assertThat(left.path("moves").asBoolean()).isFalse();
-                            assertThat(left.path("why").asText()).contains("--restart-vms");
+                            assertThat(remainingVm.path("vm").asText()).isEqualTo("stays");
+                            assertThat(remainingVm.path("moves").asBoolean()).isFalse();
+                            assertThat(remainingVm.path("why").asText()).contains("--restart-vms");
                         });
                 assertThat(cluster.epoch("stays")).isEqualTo(epoch);
 
-                cluster.tell(emptied, "/maintenance?restartVms=true");
-                cluster.awaitNewer("stays", epoch, guest);
-                assertThat(cluster.server("stays")).isEqualTo(cluster.other(emptied));
-                assertThat(guest.lines()).isEqualTo(1);
-                cluster.assertOneCopy("stays");
-                await().atMost(Cluster.PATIENCE)
+                cluster.postServerAction(evacuatedServer, "/maintenance?restartVms=true");
+                cluster.awaitNewerEpoch("stays", epoch, guest);
+                assertThat(cluster.serverOf("stays")).isEqualTo(cluster.otherServer(evacuatedServer));
+                assertThat(guest.lineCount()).isEqualTo(1);
+                cluster.assertSingleQemu("stays");
+                await().atMost(ClusterDriver.TIMEOUT)
                         .ignoreExceptions()
                         .until(() ->
-                                cluster.node(emptied)
+                                cluster.node(evacuatedServer)
                                         .path("maintenance")
                                         .path("empty")
                                         .asBoolean());
 
-                cluster.tell(emptied, "/activate");
-                cluster.delete("stays");
+                cluster.postServerAction(evacuatedServer, "/activate");
+                cluster.deleteVm("stays");
             }
         }
     }
 
     /** For what it is to be, too: a server that is busy has not yet told what it lacks. */
-    private Api.Answer awaitRefused(String spec, String... why) {
-        return await().atMost(Cluster.PATIENCE)
+    private RawApi.Response awaitRejected(String spec, String... expectedReasons) {
+        return await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(
-                        () -> Api.call(cluster.lab(), "POST", "/api/v1/vms", spec),
-                        answer ->
-                                answer.status() == 422
-                                        && Stream.of(why)
-                                                .allMatch(answer.body().toString()::contains));
+                        () -> RawApi.call(cluster.lab(), "POST", "/api/v1/vms", spec),
+                        response ->
+                                response.status() == 422
+                                        && Stream.of(expectedReasons)
+                                                .allMatch(response.body().toString()::contains));
     }
 
-    private void awaitExplanation(String part) {
-        await().atMost(Cluster.PATIENCE)
+    private void awaitExplanation(String expectedText) {
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->
                         assertThat(cluster.vm("single").path("explanation").asText())
-                                .contains(part));
+                                .contains(expectedText));
     }
 
     /** The real one, but for what comes first. */
-    private String program(String name, String first) throws IOException {
-        var file = Files.createDirectories(cluster.lab().sharedFolder()).resolve(name);
+    private String writeQemuWrapper(String name, String prelude) throws IOException {
+        var file = Files.createDirectories(cluster.lab().sharedDirectory()).resolve(name);
         Files.writeString(
                 file,
-                "#!/bin/sh\n%s\nexec %s \"$@\"\n".formatted(first, System.getenv("BELAY_QEMU")));
+                "#!/bin/sh\n%s\nexec %s \"$@\"\n".formatted(prelude, System.getenv("BELAY_QEMU")));
         assertThat(file.toFile().setExecutable(true)).isTrue();
         return file.toString();
     }
 
-    private interface Configured extends AutoCloseable {
+    private interface ConfigOverride extends AutoCloseable {
         @Override
         void close() throws IOException;
     }
 
     /** A new process of that node, which has this QEMU until it is closed. */
-    private Configured with(String node, String qemu) throws IOException {
+    private ConfigOverride overrideQemu(String node, String qemu) throws IOException {
         var config = cluster.lab().config(node);
-        var before = Files.readString(config);
-        Configured back =
+        var originalConfig = Files.readString(config);
+        ConfigOverride override =
                 () -> {
-                    Files.writeString(config, before);
-                    startAnew(node);
+                    Files.writeString(config, originalConfig);
+                    restartNode(node);
                 };
         try {
-            Files.writeString(config, before + "\nbelay.qemu.system = \"" + qemu + "\"\n");
-            startAnew(node);
-            return back;
+            Files.writeString(config, originalConfig + "\nbelay.qemu.system = \"" + qemu + "\"\n");
+            restartNode(node);
+            return override;
         } catch (AssertionError | RuntimeException e) {
-            back.close();
+            override.close();
             throw e;
         }
     }
 
-    private void startAnew(String node) {
+    private void restartNode(String node) {
         cluster.lab().crash(node);
-        cluster.lab().awaitReady(node, Cluster.PATIENCE);
+        cluster.lab().awaitReady(node, ClusterDriver.TIMEOUT);
     }
 }

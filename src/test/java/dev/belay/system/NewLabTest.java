@@ -13,10 +13,10 @@ class NewLabTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension("fresh");
 
     @Test
-    void everyNodeHasTheNewestClusterVersionAsSoonAsTheLabIsUp() {
+    void allNodesHaveNewestClusterVersionOnceLabIsUp() {
         assertThat(LAB.lab().apis())
                 .extracting(api ->
-                        Api.call(api, "GET", "/api/v1/cluster/version", "")
+                        RawApi.call(api, "GET", "/api/v1/cluster/version", "")
                                 .body()
                                 .path("version")
                                 .asInt())

@@ -29,19 +29,19 @@ class NodeIdentityTest {
             new LabExtension(
                     "identity", options -> options.withSettings("belay.calm.cool-down = 1s"));
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
-    @TempDir Path folder;
+    @TempDir Path directory;
 
     @AfterEach
-    void allNodesAreInOneCluster() {
-        cluster.lab().awaitReady(Cluster.PATIENCE);
+    void awaitSingleCluster() {
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
         for (var node : cluster.lab().nodes()) {
-            await().atMost(Cluster.PATIENCE)
+            await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
                     .untilAsserted(() ->
                             assertThat(
-                                            Api.call(
+                                            RawApi.call(
                                                             cluster.lab().api(node),
                                                             "GET",
                                                             "/api/v1/servers",
@@ -55,116 +55,116 @@ class NodeIdentityTest {
 
     /** It is in everybody's list first, and so the one that could think of founding a cluster. */
     @Test
-    void theFirstOfTheListRestartsWhileTheOthersLiveAndThereIsNoSecondCluster() {
-        var first = cluster.lab().nodes().getFirst();
+    void restartOfFirstListedNodeFormsNoSecondCluster() {
+        var firstNode = cluster.lab().nodes().getFirst();
         for (int crash = 1; crash <= 2; crash++) {
-            cluster.lab().crash(first);
-            int starts = 1 + crash;
+            cluster.lab().crash(firstNode);
+            int expectedStarts = 1 + crash;
             // It is ready a moment before it has told the journal that it joined, and says so.
-            await().atMost(Cluster.PATIENCE)
+            await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
-                            assertThat(cluster.lab().lastLogLines(first, 10_000))
+                            assertThat(cluster.lab().lastLogLines(firstNode, 10_000))
                                     .filteredOn(
                                             line -> line.contains("joined the cluster, generation"))
-                                    .hasSize(starts)
+                                    .hasSize(expectedStarts)
                                     .allMatch(line -> line.endsWith("generation 1")));
-            cluster.lab().awaitReady(first, Cluster.PATIENCE);
+            cluster.lab().awaitReady(firstNode, ClusterDriver.TIMEOUT);
         }
     }
 
     @Test
-    void aSecondNodeOfAServersNameDoesNotStartAndTheFirstGoesOn() throws Exception {
-        cluster.create("calm", TestVm.Disk.NONE);
-        var server = cluster.server("calm");
+    void duplicateNodeFailsToStartWithoutDisturbingOriginal() throws Exception {
+        cluster.createVm("calm", TestVm.Disk.NONE);
+        var server = cluster.serverOf("calm");
         var epoch = cluster.epoch("calm");
 
-        assertThat(startAnother(server, server, Files.readString(cluster.lab().config(server))))
+        assertThat(startDuplicateExpectingFailure(server, server, Files.readString(cluster.lab().config(server))))
                 .as("with the same folder")
                 .contains("Data directory", "in use by another process");
-        assertThat(startAnother(server, server, elsewhere(server)))
+        assertThat(startDuplicateExpectingFailure(server, server, configWithSeparateDirectories(server)))
                 .as("on the same machine, with a folder of its own")
                 .contains("Address already in use");
-        assertThat(startAnother(server, cluster.other(server), elsewhere(server)))
+        assertThat(startDuplicateExpectingFailure(server, cluster.otherServer(server), configWithSeparateDirectories(server)))
                 .as("on another machine")
                 .contains("Cannot assign requested address");
 
-        assertThat(cluster.server("calm")).isEqualTo(server);
+        assertThat(cluster.serverOf("calm")).isEqualTo(server);
         assertThat(cluster.epoch("calm")).as("undisturbed").isEqualTo(epoch);
-        cluster.assertOneCopy("calm");
-        cluster.delete("calm");
+        cluster.assertSingleQemu("calm");
+        cluster.deleteVm("calm");
     }
 
     @Test
-    void aServersNodeAtAnotherAddressIsNotAdmittedAndTheServerGoesOn() throws Exception {
-        var running = run("alone");
-        var server = cluster.other(cluster.server("alone"));
-        try (var there = new OtherAddress(cluster.lab(), server, "witness")) {
-            assertThat(startAnother(server, "witness", there.in(elsewhere(server))))
+    void rejectsDuplicateNameFromAnotherAddress() throws Exception {
+        var initialQemus = startVm("alone");
+        var server = cluster.otherServer(cluster.serverOf("alone"));
+        try (var alternateAddress = new AlternateAddress(cluster.lab(), server, "witness")) {
+            assertThat(startDuplicateExpectingFailure(server, "witness", alternateAddress.applyTo(configWithSeparateDirectories(server))))
                     .as("with a vote")
                     .contains("voter " + server + " is missing", "unique name");
-            var readmission = "/api/v1/servers/" + server + "/readmit";
-            assertThat(Api.call(cluster.lab(), "POST", readmission, "").status())
+            var readmitPath = "/api/v1/servers/" + server + "/readmit";
+            assertThat(RawApi.call(cluster.lab(), "POST", readmitPath, "").status())
                     .as("the server itself lost nothing")
                     .isEqualTo(409);
 
-            var stranger = begin("witness", withoutVote(there, server));
+            var duplicateNode = startNode("witness", nonVoterConfig(alternateAddress, server));
             try {
-                await().atMost(Cluster.PATIENCE)
+                await().atMost(ClusterDriver.TIMEOUT)
                         .untilAsserted(() ->
                                 assertThat(cluster.lab().nodes())
                                         .anySatisfy(node ->
-                                                assertSaid(node, "uses the name " + server)));
+                                                assertLogged(node, "uses the name " + server)));
             } finally {
-                stranger.destroyForcibly().waitFor();
+                duplicateNode.destroyForcibly().waitFor();
             }
         }
-        assertUndisturbed("alone", running);
-        cluster.delete("alone");
+        assertUndisturbed("alone", initialQemus);
+        cluster.deleteVm("alone");
     }
 
     @Test
-    void aServerThatLostItsDataDoesNotVoteUntilItIsReadmitted() throws Exception {
-        var running = run("kept");
-        var server = cluster.other(cluster.server("kept"));
+    void serverThatLostDataDoesNotVoteUntilReadmitted() throws Exception {
+        var initialQemus = startVm("kept");
+        var server = cluster.otherServer(cluster.serverOf("kept"));
         var lab = cluster.lab();
 
         lab.kill(server);
-        Files.move(lab.data(server), lab.data(server).resolveSibling("lost"));
+        Files.move(lab.dataDirectory(server), lab.dataDirectory(server).resolveSibling("lost"));
         lab.start(server);
-        awaitSaid(server, "voter " + server + " is missing");
-        awaitSaid(server, "code 4; not restarting");
-        assertSaid(server, "belay server readmit " + server);
-        create("meanwhile", server);
-        assertUndisturbed("kept", running);
+        awaitLogged(server, "voter " + server + " is missing");
+        awaitLogged(server, "code 4; not restarting");
+        assertLogged(server, "belay server readmit " + server);
+        createStoppedVm("meanwhile", server);
+        assertUndisturbed("kept", initialQemus);
 
         lab.post("/api/v1/servers/" + server + "/readmit");
         // Who said that it does not start again may not have ended yet.
-        await().atMost(Cluster.PATIENCE).until(() -> lab.start(server));
-        lab.awaitReady(server, Cluster.PATIENCE);
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> lab.start(server));
+        lab.awaitReady(server, ClusterDriver.TIMEOUT);
         await("its vote counts again")
-                .atMost(Cluster.PATIENCE)
-                .until(() -> Files.notExists(lab.data(server).resolve("journal/begins-anew")));
-        assertKnown(server, "kept", "meanwhile");
-        assertUndisturbed("kept", running);
-        List.of("kept", "meanwhile").forEach(cluster::delete);
+                .atMost(ClusterDriver.TIMEOUT)
+                .until(() -> Files.notExists(lab.dataDirectory(server).resolve("journal/begins-anew")));
+        awaitVmsVisible(server, "kept", "meanwhile");
+        assertUndisturbed("kept", initialQemus);
+        List.of("kept", "meanwhile").forEach(cluster::deleteVm);
     }
 
     @Test
-    void aServerWhoseJournalsDiskIsFullSaysSoAndIsBackWhenThereIsRoom() throws Exception {
-        var running = run("wet");
-        var server = cluster.other(cluster.server("wet"));
-        try (var disk = SmallDisk.mount(cluster.lab(), server)) {
-            cluster.lab().awaitReady(server, Cluster.PATIENCE);
+    void serverReportsFullJournalDiskAndRecoversWhenSpaceIsFreed() throws Exception {
+        var initialQemus = startVm("wet");
+        var server = cluster.otherServer(cluster.serverOf("wet"));
+        try (var disk = SmallJournalDisk.mount(cluster.lab(), server)) {
+            cluster.lab().awaitReady(server, ClusterDriver.TIMEOUT);
 
             disk.fill();
-            var large = createLargeOnesUntil(server, "exiting: The disk");
-            awaitSaid(server, "code 3; restarting");
-            awaitSaid(server, "Voter cannot start because the disk");
-            await().atMost(Cluster.PATIENCE)
+            var largeVms = createLargeVmsUntilLogged(server, "exiting: The disk");
+            awaitLogged(server, "code 3; restarting");
+            awaitLogged(server, "Voter cannot start because the disk");
+            await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
                     .untilAsserted(() ->
                             assertThat(
-                                            Api.call(
+                                            RawApi.call(
                                                             cluster.lab().api(server),
                                                             "GET",
                                                             "/api/v1/health/ready",
@@ -173,65 +173,65 @@ class NodeIdentityTest {
                                                     .path("why")
                                                     .asText())
                                     .contains("is full"));
-            create("meanwhile", server);
-            assertUndisturbed("wet", running);
+            createStoppedVm("meanwhile", server);
+            assertUndisturbed("wet", initialQemus);
 
-            disk.makeRoom();
-            cluster.lab().awaitReady(server, Cluster.PATIENCE);
-            assertKnown(server, "wet", "meanwhile", large.getFirst(), large.getLast());
-            assertUndisturbed("wet", running);
+            disk.freeUpSpace();
+            cluster.lab().awaitReady(server, ClusterDriver.TIMEOUT);
+            awaitVmsVisible(server, "wet", "meanwhile", largeVms.getFirst(), largeVms.getLast());
+            assertUndisturbed("wet", initialQemus);
             assertThat(cluster.lab().lastLogLines(server, 10_000))
                     .as("it goes on where it is")
                     .noneMatch(line -> line.contains("superseded this node's generation"));
-            for (var vm : large) {
-                Api.call(cluster.lab(), "DELETE", "/api/v1/vms/" + vm + "?force=true", "");
+            for (var vm : largeVms) {
+                RawApi.call(cluster.lab(), "DELETE", "/api/v1/vms/" + vm + "?force=true", "");
             }
         }
-        List.of("wet", "meanwhile").forEach(cluster::delete);
+        List.of("wet", "meanwhile").forEach(cluster::deleteVm);
     }
 
     /** It would renew, before it can tell the journal, what others wait too shortly for. */
     @Test
-    void aServerWhoseLeaseTermsWereChangedDoesNotStartUntilItHasTheOldOnes() throws Exception {
+    void serverRefusesToStartWithChangedLeaseSettings() throws Exception {
         var server = cluster.lab().servers().getLast();
         var config = cluster.lab().config(server);
-        var before = Files.readString(config);
+        var originalConfig = Files.readString(config);
         try {
-            Files.writeString(config, before + "\nbelay.lease.duration = 5s\n");
+            Files.writeString(config, originalConfig + "\nbelay.lease.duration = 5s\n");
             cluster.lab().crash(server);
-            await().atMost(Cluster.PATIENCE)
+            await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(cluster.lab().lastLogLines(server, 200))
                                     .anyMatch(
                                             line -> line.contains("changed from 3000/500/250ms")));
         } finally {
-            Files.writeString(config, before);
+            Files.writeString(config, originalConfig);
             cluster.lab().kill(server);
             cluster.lab().start(server);
         }
     }
 
     /** A VM; its QEMU process, wherever it is. */
-    private List<Lab.Qemu> run(String vm) {
-        cluster.lab().vm(TestVm.of(vm).withoutGuest());
+    private List<Lab.Qemu> startVm(String vm) {
+        cluster.lab().createVm(TestVm.of(vm).withoutGuest());
         cluster.awaitRunning(vm);
         return cluster.lab().qemus(vm);
     }
 
     /** The same process, and no other. */
-    private void assertUndisturbed(String vm, List<Lab.Qemu> running) {
-        assertThat(running).hasSize(1);
-        assertThat(cluster.lab().qemus(vm)).isEqualTo(running);
+    private void assertUndisturbed(String vm, List<Lab.Qemu> initialQemus) {
+        assertThat(initialQemus).hasSize(1);
+        assertThat(cluster.lab().qemus(vm)).isEqualTo(initialQemus);
         assertThat(cluster.epoch(vm)).isEqualTo(1);
     }
 
     /** The others have a quorum: they store a VM that runs nowhere. */
-    private void create(String vm, String lost) {
-        var api = cluster.lab().api(cluster.other(lost));
-        await().atMost(Cluster.PATIENCE)
+    private void createStoppedVm(String vm, String failedServer) {
+        var api = cluster.lab().api(cluster.otherServer(failedServer));
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() ->
-                        Api.call(
+                        RawApi.call(
                                                 api,
                                                 "POST",
                                                 "/api/v1/vms?start=false",
@@ -241,39 +241,39 @@ class NodeIdentityTest {
     }
 
     /** What the log and the store have reserved on the disk takes some writes yet. */
-    private List<String> createLargeOnesUntil(String lost, String words) {
+    private List<String> createLargeVmsUntilLogged(String failedServer, String message) {
         var disks =
                 IntStream.range(0, 16)
                         .mapToObj(
                                 "{\"name\": \"disk%d\", \"kind\": \"ephemeral\", \"sizeMiB\": 8}"
                                         ::formatted)
                         .collect(Collectors.joining(", "));
-        var created = new ArrayList<String>();
-        await().atMost(Cluster.PATIENCE)
+        var vmNames = new ArrayList<String>();
+        await().atMost(ClusterDriver.TIMEOUT)
                 .pollInterval(Duration.ofMillis(10))
                 .ignoreExceptions()
                 .untilAsserted(() -> {
-                    var name = "large" + created.size();
+                    var name = "large" + vmNames.size();
                     var spec =
                             "{\"name\": \"%s\", \"memoryMiB\": 64, \"disks\": [%s]}"
                                     .formatted(name, disks);
-                    var api = cluster.lab().api(cluster.other(lost));
+                    var api = cluster.lab().api(cluster.otherServer(failedServer));
                     // An answer may be lost, and the VM be there.
-                    assertThat(Api.call(api, "POST", "/api/v1/vms?start=false", spec).status())
+                    assertThat(RawApi.call(api, "POST", "/api/v1/vms?start=false", spec).status())
                             .isIn(201, 409);
-                    created.add(name);
-                    assertSaid(lost, words);
+                    vmNames.add(name);
+                    assertLogged(failedServer, message);
                 });
-        return created;
+        return vmNames;
     }
 
-    private void assertKnown(String node, String... vms) {
+    private void awaitVmsVisible(String node, String... vms) {
         for (var vm : vms) {
-            await().atMost(Cluster.PATIENCE)
+            await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
                     .untilAsserted(() ->
                             assertThat(
-                                            Api.call(
+                                            RawApi.call(
                                                             cluster.lab().api(node),
                                                             "GET",
                                                             "/api/v1/vms/" + vm,
@@ -284,69 +284,69 @@ class NodeIdentityTest {
         }
     }
 
-    private void awaitSaid(String node, String words) {
-        await().atMost(Cluster.PATIENCE).untilAsserted(() -> assertSaid(node, words));
+    private void awaitLogged(String node, String message) {
+        await().atMost(ClusterDriver.TIMEOUT).untilAsserted(() -> assertLogged(node, message));
     }
 
-    private void assertSaid(String node, String words) {
+    private void assertLogged(String node, String message) {
         assertThat(cluster.lab().lastLogLines(node, 10_000))
                 .as("what %s said", node)
-                .anyMatch(line -> line.contains(words));
+                .anyMatch(line -> line.contains(message));
     }
 
     /** What it prints until it has ended, which it must not do with success. */
-    private String startAnother(String name, String machine, String config)
+    private String startDuplicateExpectingFailure(String name, String machine, String config)
             throws IOException, InterruptedException {
-        var process = begin(machine, config);
+        var process = startNode(machine, config);
         try {
-            assertThat(process.waitFor(Cluster.PATIENCE.toSeconds(), TimeUnit.SECONDS))
-                    .as("a second node named %s has ended by itself: %s", name, log())
+            assertThat(process.waitFor(ClusterDriver.TIMEOUT.toSeconds(), TimeUnit.SECONDS))
+                    .as("a second node named %s has ended by itself: %s", name, logFile())
                     .isTrue();
             assertThat(process.exitValue()).isNotZero();
-            return Files.readString(log());
+            return Files.readString(logFile());
         } finally {
             process.destroyForcibly();
         }
     }
 
-    private Process begin(String machine, String config) throws IOException {
-        var file = Files.writeString(folder.resolve("belay.conf"), config);
+    private Process startNode(String machine, String config) throws IOException {
+        var file = Files.writeString(directory.resolve("belay.conf"), config);
         var command =
                 new ArrayList<>(List.of("ip", "netns", "exec", cluster.lab().namespace(machine)));
-        command.addAll(cluster.lab().program());
+        command.addAll(cluster.lab().nodeCommand());
         command.add(file.toString());
         return new ProcessBuilder(command)
                 .redirectErrorStream(true)
-                .redirectOutput(log().toFile())
+                .redirectOutput(logFile().toFile())
                 .start();
     }
 
-    private Path log() {
-        return folder.resolve("node.log");
+    private Path logFile() {
+        return directory.resolve("node.log");
     }
 
     /** The servers' names are mixed up: the new one has the old one's. */
-    private String withoutVote(OtherAddress there, String server) throws IOException {
-        var config = elsewhere(server);
-        var old =
+    private String nonVoterConfig(AlternateAddress alternateAddress, String server) throws IOException {
+        var config = configWithSeparateDirectories(server);
+        var originalEntry =
                 config.lines()
                         .filter(line -> line.contains("{ name = \"%s\",".formatted(server)))
                         .findFirst()
                         .orElseThrow();
-        var own = there.in(old);
-        return there.in(config)
+        var duplicateEntry = alternateAddress.applyTo(originalEntry);
+        return alternateAddress.applyTo(config)
                 .replace(
-                        own,
-                        own.replace("voter = true", "voter = false")
+                        duplicateEntry,
+                        duplicateEntry.replace("voter = true", "voter = false")
                                 + "\n"
-                                + old.replace('"' + server + '"', "\"charlie\""));
+                                + originalEntry.replace('"' + server + '"', "\"charlie\""));
     }
 
-    private String elsewhere(String server) throws IOException {
+    private String configWithSeparateDirectories(String server) throws IOException {
         return Files.readString(cluster.lab().config(server))
-                .replace(cluster.lab().data(server).toString(), folder.resolve("data").toString())
+                .replace(cluster.lab().dataDirectory(server).toString(), directory.resolve("data").toString())
                 .replace(
-                        cluster.lab().data(server).resolveSibling("run").toString(),
-                        folder.resolve("run").toString());
+                        cluster.lab().dataDirectory(server).resolveSibling("run").toString(),
+                        directory.resolve("run").toString());
     }
 }

@@ -16,7 +16,7 @@ class OldestLibvirtTest {
             new LabExtension(
                     "oldlibvirt",
                     options ->
-                            LibvirtServer.in(options)
+                            LibvirtServer.withLibvirt(options)
                                     .withSettings("belay.calm.cool-down = 1s")
                                     .withEnvironment(
                                             Map.of(
@@ -24,24 +24,24 @@ class OldestLibvirtTest {
                                                     System.getenv("BELAY_LIBVIRT_OLDEST"))));
 
     @Test
-    void aMirroredVmSurvivesEachFailure() {
+    void adoptedVmSurvivesMigrationDiskFailureAndPowerCut() {
         var vm =
                 AdoptedVm.install(
-                        new Cluster(LAB.lab()),
+                        new ClusterDriver(LAB.lab()),
                         "web",
-                        LibvirtTest.IMAGES,
+                        LibvirtTest.IMAGE_DIRECTORY,
                         "--disk path=/var/lib/libvirt/images/scsi.raw,size=0.01,format=raw,bus=scsi --controller scsi,model=virtio-scsi --disk path=/var/lib/libvirt/images/sata.qcow2,size=0.01,bus=sata --disk device=cdrom");
-        vm.belay("alpha", "adopt --mirror");
+        vm.runBelay("alpha", "adopt --mirror");
         vm.start();
-        var alpha = vm.on("alpha");
-        var backups = LAB.lab().sharedFolder() + "/backups";
+        var alpha = vm.libvirtOn("alpha");
+        var backups = LAB.lab().sharedDirectory() + "/backups";
         alpha.run("mkdir " + backups);
-        vm.belay("alpha", "backup --to " + backups);
+        vm.runBelay("alpha", "backup --to " + backups);
         assertThat(
-                        alpha.attempt(alpha.belay("vm restore --replace " + backups + "/web-*"))
+                        alpha.tryRun(alpha.belayCommand("vm restore --replace " + backups + "/web-*"))
                                 .output())
                 .contains("would remove it from libvirt");
-        vm.interfere();
+        vm.interfereViaLibvirt();
         vm.migrate();
         vm.failDisk();
         vm.cutPower();

@@ -14,15 +14,15 @@ import org.junit.jupiter.api.Test;
 /** The package, on a plain Debian that has no checkout, no compiler and no network. */
 @Tag("packaging")
 class PackageTest {
-    private static final Path MADE = Path.of("target/package-test").toAbsolutePath();
-    private static final Path ROOT = MADE.resolve("root");
+    private static final Path WORK_DIRECTORY = Path.of("target/package-test").toAbsolutePath();
+    private static final Path ROOT = WORK_DIRECTORY.resolve("root");
     private static final String SCRIPT = "resources/clean-root.sh";
 
     @BeforeAll
-    static void install() throws IOException {
-        Script.needAJavaThatCanBePacked();
-        remove(); // what a killed run has left
-        var packages = MADE.resolve("packages");
+    static void buildPackageAndRootFileSystem() throws IOException {
+        Script.assumeRelocatableJdk();
+        removeWorkDirectory(); // what a killed run has left
+        var packages = WORK_DIRECTORY.resolve("packages");
         // Packed less, and sooner.
         Script.run(
                 "env",
@@ -39,24 +39,24 @@ class PackageTest {
                 "-c",
                 "cp \"$(../../deployment/setup/release.sh --packaged)\"/packages/*.deb \"$0\"",
                 ROOT.resolve("root/released.deb").toString());
-        try (var made = Files.newDirectoryStream(packages, "*.deb")) {
-            for (var file : made) {
+        try (var debFiles = Files.newDirectoryStream(packages, "*.deb")) {
+            for (var file : debFiles) {
                 Files.move(file, ROOT.resolve("root").resolve(file.getFileName()));
             }
         }
     }
 
     @AfterAll
-    static void remove() throws IOException {
-        Script.run("rm", "-rf", "--one-file-system", MADE.toString());
+    static void removeWorkDirectory() throws IOException {
+        Script.run("rm", "-rf", "--one-file-system", WORK_DIRECTORY.toString());
     }
 
     /** What somebody who has just found Belay sees first, and what the README says. */
     @Test
-    void theDemoRunsWhereNothingButThePackageIs() throws IOException {
-        var shown = inside("belay demo");
+    void demoRunsWithOnlyPackageInstalled() throws IOException {
+        var output = runInCleanRoot("belay demo");
 
-        assertThat(shown)
+        assertThat(output)
                 .contains("failover: 20 of 20.")
                 .containsPattern("three power cuts.* \\d{3,} replies: none lost")
                 .contains("disk: 30 of 30.")
@@ -66,24 +66,24 @@ class PackageTest {
 
     /** Without it a node that died takes much longer to be back. */
     @Test
-    void javaStartsFromItsCachesAlsoAfterPacking() throws IOException {
-        var shown =
-                inside(
+    void packagedJvmUsesAotCaches() throws IOException {
+        var output =
+                runInCleanRoot(
                         """
                         export BELAY_JAVA_OPTS=-Xlog:aot
                         belay --version
                         belay node --help
                         """);
 
-        assertThat(shown.lines().filter(line -> line.contains("Using AOT-linked classes: true")))
+        assertThat(output.lines().filter(line -> line.contains("Using AOT-linked classes: true")))
                 .as("starts with a cache that fits: a command's and a node's")
                 .hasSize(2);
     }
 
     /** What the installation guide says, with the unit's own commands, as no systemd runs here. */
     @Test
-    void theFirstVmTakesThreeCommandsAndNobodyRemovesTheProgramsFromUnderIt() throws IOException {
-        inside(
+    void quickStartWorksAndUninstallIsRefusedWhileVmRuns() throws IOException {
+        runInCleanRoot(
                 """
                 grep -q '^License: Apache-2.0$' /usr/share/doc/belay/copyright
                 unit=/usr/lib/systemd/system/belay-node.service
@@ -117,8 +117,8 @@ class PackageTest {
 
     /** From the last release, and back. A stand-in plays systemd. */
     @Test
-    void aVmRunsOnWhileItsNodeIsUpdated() throws IOException {
-        var shown =
+    void vmKeepsRunningWhileNodeIsUpdated() throws IOException {
+        var output =
                 Script.run(
                         SCRIPT,
                         "run",
@@ -165,15 +165,15 @@ class PackageTest {
                         [ "$(grep -lsx leash /proc/[0-9]*/comm)" = "$leash" ]
                         """);
 
-        assertThat(shown)
+        assertThat(output)
                 .contains("0.3.0", "all VMs are still running")
                 .containsPattern("alpha .* 0.4.0; its VM kept running")
                 .containsPattern("alpha .* 0.3.0; its VM kept running");
     }
 
     @Test
-    void thePackageListsWhatItBundles() throws IOException {
-        inside("test -r /usr/lib/belay/sbom.cdx.json");
+    void sbomListsBundledComponents() throws IOException {
+        runInCleanRoot("test -r /usr/lib/belay/sbom.cdx.json");
 
         var sbom =
                 new ObjectMapper().readTree(ROOT.resolve("usr/lib/belay/sbom.cdx.json").toFile());
@@ -190,22 +190,22 @@ class PackageTest {
 
     /** Hints name pages of the manual, and these name the reference of all settings. */
     @Test
-    void theInstalledManualHasAllThatItLinksTo() throws IOException {
-        inside("test -r /usr/share/doc/belay/belay-defaults.conf");
+    void installedManualIncludesAllLinkTargets() throws IOException {
+        runInCleanRoot("test -r /usr/share/doc/belay/belay-defaults.conf");
 
-        Links.followAll(ROOT.resolve("usr/lib/belay/docs"));
+        LinkChecker.checkAllPages(ROOT.resolve("usr/lib/belay/docs"));
     }
 
     /** In the clean root, with the package installed. */
-    private static String inside(String script) throws IOException {
+    private static String runInCleanRoot(String script) throws IOException {
         return Script.run(
                 SCRIPT, "run", ROOT.toString(), "dpkg --install /root/belay_*.deb\n" + script);
     }
 
     @Test
-    void aptNeedsNoDownloadAndNeedrestartLeavesTheNodeAlone() throws IOException {
-        var shown =
-                inside(
+    void installsOfflineAndExemptsNodeFromNeedrestart() throws IOException {
+        var output =
+                runInCleanRoot(
                         """
                         dpkg --purge belay
                         apt-cache show wireguard-tools >/dev/null    # apt knows it, and cannot fetch it
@@ -215,7 +215,7 @@ class PackageTest {
                           print "restart=$nrconf{override_rc}{$_}." for grep "belay-node.service" =~ $_, keys %{$nrconf{override_rc}}'
                         belay doctor || true
                         """);
-        assertThat(shown)
+        assertThat(output)
                 .contains("wireguard-tools v", "restart=0.")
                 .doesNotContain("wg command is missing");
     }

@@ -28,158 +28,158 @@ class ProcessLossTest {
                             options.withSettings(
                                     "belay { lease.duration = 12s, membership.confirm-refused = 11s }"));
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    void aVmRunsOnWhileItsNodesProcessDiesAndIsAdopted() throws IOException {
-        var guest = cluster.create("adopted", TestVm.Disk.EPHEMERAL);
-        var server = cluster.server("adopted");
+    void restartedNodeReattachesToRunningVm() throws IOException {
+        var guest = cluster.createVm("adopted", TestVm.Disk.EPHEMERAL);
+        var server = cluster.serverOf("adopted");
         var epoch = cluster.epoch("adopted");
         var bootId = guest.bootId();
-        var qemu = cluster.lab().qemus("adopted");
+        var initialQemus = cluster.lab().qemus("adopted");
 
         cluster.lab().crash(server);
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() ->
                         cluster.lab().lastLogLines(server, 400).stream()
                                 .anyMatch(line ->
                                         line.contains("found adopted e" + epoch)
                                                 && line.contains("running")));
-        cluster.lab().awaitReady(server, Cluster.PATIENCE);
+        cluster.lab().awaitReady(server, ClusterDriver.TIMEOUT);
 
         // Load on a server must not look like its death.
-        assertThat(weight(cluster.process(server))).isEqualTo(-15);
-        assertThat(weight(qemu.getFirst().pid())).isZero();
+        assertThat(autogroupNice(cluster.nodePid(server))).isEqualTo(-15);
+        assertThat(autogroupNice(initialQemus.getFirst().pid())).isZero();
         assertThat(guest.bootId()).as("boot of the guest").isEqualTo(bootId);
-        assertThat(cluster.lab().qemus("adopted")).isEqualTo(qemu);
+        assertThat(cluster.lab().qemus("adopted")).isEqualTo(initialQemus);
         assertThat(cluster.epoch("adopted")).isEqualTo(epoch);
         // Adopted means watched: its death is noticed again.
-        ProcessHandle.of(qemu.getFirst().pid()).orElseThrow().destroyForcibly();
-        cluster.awaitNewer("adopted", epoch, guest);
-        cluster.delete("adopted");
+        ProcessHandle.of(initialQemus.getFirst().pid()).orElseThrow().destroyForcibly();
+        cluster.awaitNewerEpoch("adopted", epoch, guest);
+        cluster.deleteVm("adopted");
     }
 
     /** Writing to such memory waits for the file's disk, and may stop a whole JVM for as long. */
     @Test
-    void noNodeHasAFileOfADiskInItsMemoryThatItWritesTo() throws IOException {
+    void noNodeHasWritableSharedFileMapping() throws IOException {
         for (var node : cluster.lab().status().nodes()) {
             try (var maps =
-                    Files.lines(Path.of("/proc/" + cluster.process(node.name()) + "/maps"))) {
-                assertThat(maps).noneMatch(map -> map.matches("\\S+ .w.s .* /(?!dev/|memfd:).*"));
+                    Files.lines(Path.of("/proc/" + cluster.nodePid(node.name()) + "/maps"))) {
+                assertThat(maps).noneMatch(mapping -> mapping.matches("\\S+ .w.s .* /(?!dev/|memfd:).*"));
             }
         }
     }
 
     /** Nice value of the process's session, by which the kernel shares the processor first. */
-    private static int weight(long process) throws IOException {
-        var group = Files.readString(Path.of("/proc/" + process + "/autogroup")).strip();
+    private static int autogroupNice(long pid) throws IOException {
+        var group = Files.readString(Path.of("/proc/" + pid + "/autogroup")).strip();
         return Integer.parseInt(group.substring(group.lastIndexOf(' ') + 1));
     }
 
     @Test
-    void aNodesProcessMayDieThreeTimesInARow() {
-        var guest = cluster.create("sturdy", TestVm.Disk.SHARED);
-        var server = cluster.server("sturdy");
+    void vmSurvivesThreeConsecutiveNodeCrashes() {
+        var guest = cluster.createVm("sturdy", TestVm.Disk.SHARED);
+        var server = cluster.serverOf("sturdy");
         var epoch = cluster.epoch("sturdy");
-        var qemu = cluster.lab().qemus("sturdy");
-        try (var history = History.of(cluster.lab(), "sturdy", guest, TestVm.Disk.SHARED)) {
+        var initialQemus = cluster.lab().qemus("sturdy");
+        try (var history = VmHistoryChecker.start(cluster.lab(), "sturdy", guest, TestVm.Disk.SHARED)) {
             for (int crash = 1; crash <= 3; crash++) {
                 cluster.lab().crash(server);
-                cluster.lab().awaitReady(server, Cluster.PATIENCE);
+                cluster.lab().awaitReady(server, ClusterDriver.TIMEOUT);
             }
 
-            cluster.awaitAnswer(guest);
-            assertThat(cluster.lab().qemus("sturdy")).isEqualTo(qemu);
+            cluster.awaitReachable(guest);
+            assertThat(cluster.lab().qemus("sturdy")).isEqualTo(initialQemus);
             assertThat(cluster.epoch("sturdy")).isEqualTo(epoch);
-            assertThat(history.boots()).isEqualTo(1);
+            assertThat(history.bootCount()).isEqualTo(1);
             history.check();
         }
-        cluster.delete("sturdy");
+        cluster.deleteVm("sturdy");
     }
 
     /**
      * Its lease lasts for many seconds more, in which it would say that it has the VM's address.
      */
     @Test
-    void aFirstCopyFallsSilentWithItsNodesProcess() {
-        try (var twin = Twin.raise(cluster.lab())) {
-            var first = twin.primary();
-            assertThat(cluster.lab().openTaps(first)).isNotEmpty();
+    void blocksPrimaryOutputWhenNodeProcessExits() {
+        try (var lockstepVm = LockstepVmDriver.create(cluster.lab())) {
+            var primary = lockstepVm.primary();
+            assertThat(cluster.lab().openTaps(primary)).isNotEmpty();
 
-            twin.goesUnnoticed(() -> cluster.lab().crashForGood(first), twin.secondary());
+            lockstepVm.assertUninterruptedWithWrites(() -> cluster.lab().crashWithoutRestart(primary), lockstepVm.secondary());
 
-            assertThat(cluster.lab().openTaps(first)).isEmpty();
-            cluster.lab().start(first);
-            cluster.lab().awaitReady(Cluster.PATIENCE);
+            assertThat(cluster.lab().openTaps(primary)).isEmpty();
+            cluster.lab().start(primary);
+            cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
         }
-        cluster.delete(Twin.VM);
+        cluster.deleteVm(LockstepVmDriver.VM);
     }
 
     @Test
-    void aVmWhoseNodeStaysDeadRunsElsewhereOnceItsLeashHasEndedIt() {
-        var guest = cluster.createWithALine("orphan");
-        var server = cluster.server("orphan");
+    void vmFailsOverWhenNodeProcessStaysDown() {
+        var guest = cluster.createVmWithOneLine("orphan");
+        var server = cluster.serverOf("orphan");
         var epoch = cluster.epoch("orphan");
 
-        cluster.lab().crashForGood(server);
-        cluster.awaitNewer("orphan", epoch, guest);
+        cluster.lab().crashWithoutRestart(server);
+        cluster.awaitNewerEpoch("orphan", epoch, guest);
 
-        cluster.assertMovedForRefusals("orphan", guest, server);
+        cluster.assertFailedOverAfterRefusedConnections("orphan", guest, server);
         // Whether its leash or the patience with its node ended first: the report says what was
         // seen.
-        assertThat(cluster.steps(cluster.lastReport("orphan")))
+        assertThat(cluster.stepDescriptions(cluster.lastFailoverReport("orphan")))
                 .anyMatch(step ->
                         step.contains("watchdogs accept connections")
                                 || step.contains("no Belay processes"));
         cluster.lab().start(server);
-        cluster.lab().awaitReady(server, Cluster.PATIENCE);
-        cluster.delete("orphan");
+        cluster.lab().awaitReady(server, ClusterDriver.TIMEOUT);
+        cluster.deleteVm("orphan");
     }
 
     @Test
-    void aVmWhoseQemuDiesStartsAgainOnTheSameServer() {
-        var guest = cluster.createWithALine("killed");
-        var server = cluster.server("killed");
+    void vmRestartsOnSameServerWhenQemuCrashes() {
+        var guest = cluster.createVmWithOneLine("killed");
+        var server = cluster.serverOf("killed");
         var epoch = cluster.epoch("killed");
 
         ProcessHandle.of(cluster.lab().qemus("killed").getFirst().pid())
                 .orElseThrow()
                 .destroyForcibly();
-        cluster.awaitNewer("killed", epoch, guest);
+        cluster.awaitNewerEpoch("killed", epoch, guest);
 
-        assertThat(cluster.server("killed")).isEqualTo(server);
-        assertThat(guest.lines()).isEqualTo(1);
-        assertThat(cluster.lastReport("killed").path("cause").asText()).contains("QEMU exited");
-        cluster.assertOneCopy("killed");
-        cluster.delete("killed");
+        assertThat(cluster.serverOf("killed")).isEqualTo(server);
+        assertThat(guest.lineCount()).isEqualTo(1);
+        assertThat(cluster.lastFailoverReport("killed").path("cause").asText()).contains("QEMU exited");
+        cluster.assertSingleQemu("killed");
+        cluster.deleteVm("killed");
     }
 
     @Test
-    void aVmWhoseKernelPanicsStartsAgain() {
-        var guest = cluster.create("panics", TestVm.Disk.EPHEMERAL);
+    void vmRestartsAfterGuestKernelPanic() {
+        var guest = cluster.createVm("panics", TestVm.Disk.EPHEMERAL);
         var epoch = cluster.epoch("panics");
         var bootId = guest.bootId();
 
         guest.panic();
-        cluster.awaitNewer("panics", epoch, guest);
+        cluster.awaitNewerEpoch("panics", epoch, guest);
 
         assertThat(guest.bootId()).isNotEqualTo(bootId);
-        assertThat(cluster.lastReport("panics").path("cause").asText()).contains("kernel panic");
-        cluster.delete("panics");
+        assertThat(cluster.lastFailoverReport("panics").path("cause").asText()).contains("kernel panic");
+        cluster.deleteVm("panics");
     }
 
     @Test
-    void aStoppedVmStaysStoppedAndStartsWhenToldTo() {
-        var guest = cluster.create("stopped", TestVm.Disk.EPHEMERAL);
-        Api.call(cluster.lab(), "POST", "/api/v1/vms/stopped/stop", "");
-        await().atMost(Cluster.PATIENCE)
+    void stoppedVmStaysStoppedUntilStarted() {
+        var guest = cluster.createVm("stopped", TestVm.Disk.EPHEMERAL);
+        RawApi.call(cluster.lab(), "POST", "/api/v1/vms/stopped/stop", "");
+        await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> cluster.vm("stopped").path("state").asText().equals("Stopped"));
         assertThat(cluster.lab().serversRunning("stopped")).isEmpty();
 
-        Api.call(cluster.lab(), "POST", "/api/v1/vms/stopped/start", "");
+        RawApi.call(cluster.lab(), "POST", "/api/v1/vms/stopped/start", "");
         cluster.awaitRunning("stopped");
-        await().atMost(Duration.ofSeconds(120)).until(guest::answers);
-        cluster.delete("stopped");
+        await().atMost(Duration.ofSeconds(120)).until(guest::isReachable);
+        cluster.deleteVm("stopped");
     }
 }

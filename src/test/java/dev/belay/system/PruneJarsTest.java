@@ -12,7 +12,7 @@ import org.junit.jupiter.api.io.TempDir;
 class PruneJarsTest {
     @TempDir Path target;
 
-    private String[] prune(List<String> jars) throws IOException {
+    private String[] pruneAndListRemainingJars(List<String> jars) throws IOException {
         var lib = Files.createDirectory(target.resolve("lib"));
         for (var jar : jars) {
             Files.createFile(lib.resolve(jar));
@@ -27,15 +27,15 @@ class PruneJarsTest {
     }
 
     @Test
-    void outdatedJarsAreDeletedWithTheAotCache() throws IOException {
-        assertThat(prune(List.of("belay-1.jar", "log-core-1.jar", "log-core-2.jar", "core-2.jar")))
+    void deletesOutdatedJarsAndAotCache() throws IOException {
+        assertThat(pruneAndListRemainingJars(List.of("belay-1.jar", "log-core-1.jar", "log-core-2.jar", "core-2.jar")))
                 .containsExactly("log-core-2.jar");
         assertThat(target.resolve("belay.aot")).doesNotExist();
     }
 
     @Test
-    void anUnchangedClassPathKeepsItsAotCache() throws IOException {
-        assertThat(prune(List.of("belay-2.jar", "log-core-2.jar"))).hasSize(2);
+    void keepsAotCacheWhenClassPathIsUnchanged() throws IOException {
+        assertThat(pruneAndListRemainingJars(List.of("belay-2.jar", "log-core-2.jar"))).hasSize(2);
         assertThat(target.resolve("belay.aot")).exists();
     }
 }

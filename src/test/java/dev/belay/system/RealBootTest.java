@@ -22,8 +22,8 @@ class RealBootTest {
     @TempDir private Path dir = Path.of("");
 
     @Test
-    void anEncryptedClusterComesBackAfterARebootAndAPowerCut() throws IOException {
-        Script.needAJavaThatCanBePacked();
+    void encryptedClusterRecoversAfterRebootAndPowerCut() throws IOException {
+        Script.assumeRelocatableJdk();
         var payload = dir.resolve("payload");
         Script.run(
                 "env",
@@ -41,7 +41,7 @@ class RealBootTest {
         assertThat(bootAndCutPowerAt("boot 3 passed")).contains("boot 3 passed");
     }
 
-    private List<String> bootAndCutPowerAt(String last) throws IOException {
+    private List<String> bootAndCutPowerAt(String finalLine) throws IOException {
         var host =
                 new ProcessBuilder("resources/emulated-host.sh", dir.toString())
                         .redirectErrorStream(true)
@@ -54,7 +54,7 @@ class RealBootTest {
             for (var line = output.readLine(); line != null; line = output.readLine()) {
                 System.out.println(line);
                 lines.add(line);
-                if (line.equals(last)) {
+                if (line.equals(finalLine)) {
                     break;
                 }
             }

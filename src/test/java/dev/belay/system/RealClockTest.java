@@ -3,7 +3,7 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.programs.Command;
+import dev.belay.programs.CommandClient;
 import dev.belay.programs.DatabaseReader;
 import dev.belay.programs.DebianGuest;
 import java.io.IOException;
@@ -16,78 +16,78 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("guests")
 class RealClockTest {
     private static final String VM = "clock";
-    private static final String PATH = "/api/v1/vms/" + VM;
-    private static final String TOLD = "guest clock has lost";
+    private static final String VM_PATH = "/api/v1/vms/" + VM;
+    private static final String DRIFT_WARNING = "guest clock has lost";
 
     /** A new copy of its disk and memory takes longer than that of the test guest. */
-    private static final Duration A_LARGE_DISK = Duration.ofMinutes(5);
+    private static final Duration COPY_TIMEOUT = Duration.ofMinutes(5);
 
-    private static final Duration RIGHT = Duration.ofSeconds(1);
+    private static final Duration TOLERANCE = Duration.ofSeconds(1);
 
     @RegisterExtension static final LabExtension LAB = new LabExtension(VM);
 
     @Test
-    void itIsRightAfterAMoveAndInLockstepAndAnAgentThatIsGoneIsToldOf() throws IOException {
-        var cluster = new Cluster(LAB.lab());
+    void correctsClockDriftAndWarnsIfGuestAgentIsStopped() throws IOException {
+        var cluster = new ClusterDriver(LAB.lab());
         var guest = DebianGuest.create(LAB.lab(), VM, System.err::println);
-        await().atMost(A_LARGE_DISK)
+        await().atMost(COPY_TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> cluster.vm(VM).path("protection").asText().equals("PROTECTED"));
 
-        awaitRight(guest);
+        awaitAccurateClock(guest);
 
         // A move is too short to make a clock wrong by itself.
-        var other = cluster.other(cluster.server(VM));
-        await().atMost(Cluster.PATIENCE)
+        var target = cluster.otherServer(cluster.serverOf(VM));
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> {
-                    Command.asRoot(guest, "date --set='1 minute ago'").ask(1);
-                    return off(guest).compareTo(RIGHT) > 0;
+                    CommandClient.asRoot(guest, "date --set='1 minute ago'").exchange(1);
+                    return clockError(guest).compareTo(TOLERANCE) > 0;
                 });
-        LAB.lab().post(PATH + "/move?to=" + other);
-        await().atMost(A_LARGE_DISK)
+        LAB.lab().post(VM_PATH + "/move?to=" + target);
+        await().atMost(COPY_TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> cluster.server(VM).equals(other));
-        awaitRight(guest);
+                .until(() -> cluster.serverOf(VM).equals(target));
+        awaitAccurateClock(guest);
 
-        LAB.lab().post(PATH + "/protect?level=system");
-        LAB.lab().awaitLockstep(VM, A_LARGE_DISK);
-        await().atMost(Cluster.PATIENCE)
+        LAB.lab().post(VM_PATH + "/protect?level=system");
+        LAB.lab().awaitLockstep(VM, COPY_TIMEOUT);
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() ->
                         cluster.vm(VM).at("/lockstep/pausedMillis").asLong()
-                                > 3 * RIGHT.toMillis());
-        awaitRight(guest);
+                                > 3 * TOLERANCE.toMillis());
+        awaitAccurateClock(guest);
 
-        Command.asRoot(guest, "systemctl stop qemu-guest-agent").ask(1);
-        await().atMost(Cluster.PATIENCE)
+        CommandClient.asRoot(guest, "systemctl stop qemu-guest-agent").exchange(1);
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() -> {
-                    assertThat(explanation(cluster)).contains(TOLD);
-                    assertThat(off(guest)).isGreaterThan(RIGHT);
+                    assertThat(explanation(cluster)).contains(DRIFT_WARNING);
+                    assertThat(clockError(guest)).isGreaterThan(TOLERANCE);
                 });
 
-        Command.asRoot(guest, "systemctl start qemu-guest-agent").ask(1);
-        awaitRight(guest);
-        await().atMost(Cluster.PATIENCE)
+        CommandClient.asRoot(guest, "systemctl start qemu-guest-agent").exchange(1);
+        awaitAccurateClock(guest);
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->
-                        assertThat(explanation(cluster)).contains("lockstep").doesNotContain(TOLD));
+                        assertThat(explanation(cluster)).contains("lockstep").doesNotContain(DRIFT_WARNING));
     }
 
-    private static String explanation(Cluster cluster) {
+    private static String explanation(ClusterDriver cluster) {
         return cluster.vm(VM).path("explanation").asText();
     }
 
-    private static void awaitRight(DebianGuest guest) {
-        await().atMost(Cluster.PATIENCE)
+    private static void awaitAccurateClock(DebianGuest guest) {
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .untilAsserted(() -> assertThat(off(guest)).isLessThan(RIGHT));
+                .untilAsserted(() -> assertThat(clockError(guest)).isLessThan(TOLERANCE));
     }
 
-    private static Duration off(DebianGuest guest) throws IOException {
+    private static Duration clockError(DebianGuest guest) throws IOException {
         try (var database = new DatabaseReader(guest)) {
-            return database.clockBehind().abs();
+            return database.clockLag().abs();
         }
     }
 }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.programs.DebianGuest;
-import dev.belay.programs.Regulars;
+import dev.belay.programs.PersistentClients;
 import java.io.IOException;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
@@ -18,57 +18,57 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("guests")
 class RealProgramsTest {
     private static final String VM = "programs";
-    private static final int OF_EACH_KIND = 4;
+    private static final int CLIENTS_PER_SERVICE = 4;
 
     /** A new copy of its disk and memory takes longer than that of the test guest. */
-    private static final Duration A_LARGE_DISK = Duration.ofMinutes(5);
+    private static final Duration SYNC_TIMEOUT = Duration.ofMinutes(5);
 
     @RegisterExtension
     static final LabExtension LAB =
             new LabExtension(VM, options -> options.withSettings("belay.calm.cool-down = 1s"));
 
     @Test
-    void httpsAndADataBaseOutliveThatEachServerLosesItsPower() throws IOException {
-        var cluster = new Cluster(LAB.lab());
+    void httpsAndDatabaseClientsSurvivePowerCutOfEachServer() throws IOException {
+        var cluster = new ClusterDriver(LAB.lab());
         var guest = DebianGuest.create(LAB.lab(), VM, System.err::println);
         LAB.lab().post("/api/v1/vms/" + VM + "/protect?level=system");
-        LAB.lab().awaitLockstep(VM, A_LARGE_DISK);
+        LAB.lab().awaitLockstep(VM, SYNC_TIMEOUT);
 
-        try (var regulars = new Regulars(guest, OF_EACH_KIND)) {
-            var first = cluster.server(VM);
-            lose(first, cluster, regulars);
-            LAB.lab().start(first);
-            LAB.lab().awaitReady(Cluster.PATIENCE);
-            LAB.lab().awaitLockstep(VM, A_LARGE_DISK);
-            lose(cluster.other(first), cluster, regulars);
+        try (var clients = new PersistentClients(guest, CLIENTS_PER_SERVICE)) {
+            var originalServer = cluster.serverOf(VM);
+            cutPowerAndVerify(originalServer, cluster, clients);
+            LAB.lab().start(originalServer);
+            LAB.lab().awaitReady(ClusterDriver.TIMEOUT);
+            LAB.lab().awaitLockstep(VM, SYNC_TIMEOUT);
+            cutPowerAndVerify(cluster.otherServer(originalServer), cluster, clients);
 
-            var books = regulars.settle();
-            assertThat(books.acknowledged()).isPositive();
-            assertThat(books.areWhole()).as("%s", books).isTrue();
+            var audit = clients.stopAndAudit();
+            assertThat(audit.acknowledged()).isPositive();
+            assertThat(audit.isConsistent()).as("%s", audit).isTrue();
 
             // Now the data base knows only what is on its disk.
             LAB.lab().post("/api/v1/vms/" + VM + "/stop?kill=true");
-            await().atMost(Cluster.PATIENCE)
+            await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
                     .until(() -> cluster.vm(VM).path("state").asText().equals("Stopped"));
             LAB.lab().post("/api/v1/vms/" + VM + "/start");
-            guest.awaitPrograms(System.err::println);
-            assertThat(regulars.settle()).isEqualTo(books);
+            guest.awaitServices(System.err::println);
+            assertThat(clients.stopAndAudit()).isEqualTo(audit);
         }
     }
 
     /**
      * The other server goes on, and every client has replies from there on the connection it had.
      */
-    private static void lose(String server, Cluster cluster, Regulars regulars) {
-        regulars.awaitReplies();
+    private static void cutPowerAndVerify(String server, ClusterDriver cluster, PersistentClients clients) {
+        clients.awaitReplies();
         LAB.lab().kill(server);
-        regulars.awaitReplies();
-        await().atMost(Cluster.PATIENCE)
+        clients.awaitReplies();
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(
-                        () -> assertThat(cluster.server(VM)).isEqualTo(cluster.other(server)));
-        assertThat(regulars.web()).matches(Regulars.Service::isFlawless);
-        assertThat(regulars.database()).matches(Regulars.Service::isFlawless);
+                        () -> assertThat(cluster.serverOf(VM)).isEqualTo(cluster.otherServer(server)));
+        assertThat(clients.webStatistics()).matches(PersistentClients.Statistics::hasNoErrors);
+        assertThat(clients.databaseStatistics()).matches(PersistentClients.Statistics::hasNoErrors);
     }
 }

@@ -15,7 +15,7 @@ import java.util.Map;
  * data would depend on the date: tokens expire, and planned backups and drills fall due.
  */
 final class RecordedTime {
-    private static final String SOURCE =
+    private static final String CLOCK_LIBRARY_SOURCE =
             "../../deployment/src/main/resources/dev/belay/lab/clock.c";
 
     private RecordedTime() {}
@@ -23,14 +23,14 @@ final class RecordedTime {
     /** Returns the environment of processes for which it is now that time. */
     static Map<String, String> environment(Instant time, Path directory) {
         var library = directory.resolve("clock.so").toString();
-        var ahead =
+        var offsetBytes =
                 ByteBuffer.allocate(Long.BYTES)
                         .order(ByteOrder.nativeOrder())
                         .putLong(Duration.between(Instant.now(), time).toNanos());
         try {
-            Script.run("gcc", "-shared", "-fPIC", "-O2", "-o", library, SOURCE, "-ldl");
-            var offset = Files.write(directory.resolve("clock"), ahead.array());
-            return Map.of("LD_PRELOAD", library, "BELAY_LAB_CLOCK", offset.toString());
+            Script.run("gcc", "-shared", "-fPIC", "-O2", "-o", library, CLOCK_LIBRARY_SOURCE, "-ldl");
+            var offsetFile = Files.write(directory.resolve("clock"), offsetBytes.array());
+            return Map.of("LD_PRELOAD", library, "BELAY_LAB_CLOCK", offsetFile.toString());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

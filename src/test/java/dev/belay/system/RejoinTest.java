@@ -22,76 +22,76 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 class RejoinTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension("rejoin");
 
-    private static final int ALL_LINES = 100_000;
+    private static final int MAX_LOG_LINES = 100_000;
 
     private static Lab lab;
-    private static Cluster cluster;
+    private static ClusterDriver cluster;
 
     /** The VM runs on bravo, so bravo waits when it is cut off, and alpha does not. */
     @BeforeAll
     static void createVm() {
         lab = LAB.lab();
-        cluster = new Cluster(lab);
-        cluster.tell("alpha", "/maintenance");
-        cluster.awaitEmpty("alpha");
-        lab.vm(TestVm.of("web").withoutGuest());
+        cluster = new ClusterDriver(lab);
+        cluster.postServerAction("alpha", "/maintenance");
+        cluster.awaitEvacuated("alpha");
+        lab.createVm(TestVm.of("web").withoutGuest());
         cluster.awaitRunning("web");
-        cluster.tell("alpha", "/activate");
+        cluster.postServerAction("alpha", "/activate");
     }
 
     /** TCP brings the heartbeats back only after Pekko would have taken the server out. */
     @Test
     @Order(1)
-    void aServerThatWasAwayForTwoSecondsKeepsItsProcess() {
-        long process = cluster.process("bravo");
+    void nodeDoesNotRestartAfterTwoSecondOutage() {
+        long pid = cluster.nodePid("bravo");
 
         lab.flap("bravo", Duration.ofSeconds(2), Duration.ofSeconds(2));
 
         for (var node : List.of("alpha", "witness")) {
             awaitLogged(node, "Marking node as REACHABLE", lab.clusterAddress("bravo"));
         }
-        lab.awaitReady(Cluster.PATIENCE);
-        assertThat(cluster.process("bravo")).isEqualTo(process);
+        lab.awaitReady(ClusterDriver.TIMEOUT);
+        assertThat(cluster.nodePid("bravo")).isEqualTo(pid);
     }
 
     @Test
     @Order(2)
-    void aWitnessThatJoinedThroughANodeThatWasTakenOutJoinsAnew() {
+    void witnessRestartsAndRejoinsIfItJoinedViaRemovedNode() {
         lab.kill("witness");
-        awaitTakenOut("witness", "alpha");
-        awaitTakenOut("witness", "bravo");
+        awaitRemoved("witness", "alpha");
+        awaitRemoved("witness", "bravo");
         lab.cut("alpha", Lab.Direction.BOTH);
-        awaitTakenOut("bravo", "alpha");
+        awaitRemoved("bravo", "alpha");
         lab.start("witness");
-        lab.awaitReady("witness", Cluster.PATIENCE);
-        long stranger = cluster.process("witness");
+        lab.awaitReady("witness", ClusterDriver.TIMEOUT);
+        long oldPid = cluster.nodePid("witness");
 
         lab.heal("alpha");
 
         awaitLogged("witness", "a cluster without this node", "rejoin");
         await("the witness starts anew")
-                .atMost(Cluster.PATIENCE)
+                .atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> cluster.process("witness") != stranger);
-        lab.awaitReady(Cluster.PATIENCE);
-        var server = cluster.server("web");
-        cluster.forecast(server, "web", "BOOTS");
+                .until(() -> cluster.nodePid("witness") != oldPid);
+        lab.awaitReady(ClusterDriver.TIMEOUT);
+        var server = cluster.serverOf("web");
+        cluster.awaitForecast(server, "web", "BOOTS");
         lab.kill(server);
         await("the next failure is covered")
-                .atMost(Cluster.PATIENCE)
-                .until(() -> lab.serversRunning("web").contains(cluster.other(server)));
+                .atMost(ClusterDriver.TIMEOUT)
+                .until(() -> lab.serversRunning("web").contains(cluster.otherServer(server)));
     }
 
-    private static void awaitTakenOut(String node, String by) {
-        awaitLogged(by, "UID is now quarantined", lab.clusterAddress(node));
+    private static void awaitRemoved(String node, String observer) {
+        awaitLogged(observer, "UID is now quarantined", lab.clusterAddress(node));
     }
 
     /** Waits for a line with all these words, as only the log shows Pekko's list of members. */
-    private static void awaitLogged(String by, String... words) {
-        await("%s logs %s".formatted(by, List.of(words)))
-                .atMost(Cluster.PATIENCE)
+    private static void awaitLogged(String observer, String... fragments) {
+        await("%s logs %s".formatted(observer, List.of(fragments)))
+                .atMost(ClusterDriver.TIMEOUT)
                 .until(() ->
-                        lab.lastLogLines(by, ALL_LINES).stream()
-                                .anyMatch(line -> Stream.of(words).allMatch(line::contains)));
+                        lab.lastLogLines(observer, MAX_LOG_LINES).stream()
+                                .anyMatch(line -> Stream.of(fragments).allMatch(line::contains)));
     }
 }

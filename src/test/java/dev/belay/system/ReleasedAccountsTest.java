@@ -16,24 +16,24 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("update")
 class ReleasedAccountsTest {
-    private static final Path RECORDED = Path.of("releases/0.2.0/accounts").toAbsolutePath();
-    private static final Instant POWER_IS_BACK = Instant.parse("2026-12-26T18:11:00Z");
+    private static final Path RECORDING = Path.of("releases/0.2.0/accounts").toAbsolutePath();
+    private static final Instant RESTART_TIME = Instant.parse("2026-12-26T18:11:00Z");
 
     @TempDir Path directory;
 
     @Test
-    void passwordsAndTheTokenStillWork() throws IOException {
-        Script.run("tar", "xJf", RECORDED + "/data.tar.xz", "-C", directory.toString());
+    void passwordsAndTokenWorkAfterUpgrade() throws IOException {
+        Script.run("tar", "xJf", RECORDING + "/data.tar.xz", "-C", directory.toString());
         try (var machines =
-                new Machines(directory, RecordedTime.environment(POWER_IS_BACK, directory))) {
-            for (var machine : Machines.NAMES) {
+                new BareMachines(directory, RecordedTime.environment(RESTART_TIME, directory))) {
+            for (var machine : BareMachines.NAMES) {
                 machines.run(machine, "systemctl enable --now belay-node");
             }
-            ReleasedCluster.awaitThat(() ->
+            ReleaseUpgradeTestBase.awaitThat(() ->
                     assertThat(machines.run("alpha", "belay server list"))
                             .containsPattern("(?s)alpha .* up .*bravo .* up .*witness .* up "));
             // A periodic task opens the remote API, up to a second after the local one.
-            ReleasedCluster.awaitThat(
+            ReleaseUpgradeTestBase.awaitThat(
                     () -> machines.run("bravo", "bash -c '</dev/tcp/10.98.0.11/7350'"));
 
             assertThat(logIn(machines, "ada", "correct horse")).contains("ada, admin");
@@ -41,24 +41,24 @@ class ReleasedAccountsTest {
             assertThatThrownBy(() -> logIn(machines, "ada", "battery staple"))
                     .hasMessageContaining("password");
 
-            assertThat(withToken(machines, "server list")).contains("alpha", "bravo", "witness");
-            assertThatThrownBy(() -> withToken(machines, "disarm --for 1m --reason test"))
+            assertThat(runWithToken(machines, "server list")).contains("alpha", "bravo", "witness");
+            assertThatThrownBy(() -> runWithToken(machines, "disarm --for 1m --reason test"))
                     .hasMessageContaining("viewer");
         }
     }
 
     /** Logs in from another machine, with the fingerprint that 0.2.0 printed. */
-    private String logIn(Machines machines, String user, String password) throws IOException {
+    private String logIn(BareMachines machines, String user, String password) throws IOException {
         return machines.run(
                 "bravo",
                 "echo '%s' | HOME=%s belay login 10.98.0.11:7350 --user %s --fingerprint $(cat %s/fingerprint)"
-                        .formatted(password, directory, user, RECORDED));
+                        .formatted(password, directory, user, RECORDING));
     }
 
-    private String withToken(Machines machines, String command) throws IOException {
+    private String runWithToken(BareMachines machines, String command) throws IOException {
         return machines.run(
                 "bravo",
                 "belay %s --api https://10.98.0.11:7350 --token-file %s/token --ca-file %s/alpha/data/endpoint.pem"
-                        .formatted(command, RECORDED, directory));
+                        .formatted(command, RECORDING, directory));
     }
 }

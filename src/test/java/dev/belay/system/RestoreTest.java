@@ -23,17 +23,17 @@ import org.junit.jupiter.api.io.TempDir;
 class RestoreTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension("restore");
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
-    private static String vm(String words) throws IOException {
+    private static String runVmCommand(String args) throws IOException {
         return Script.run(
-                "../../belay vm %s --lab %s".formatted(words, LAB.lab().name()).split(" "));
+                "../../belay vm %s --lab %s".formatted(args, LAB.lab().name()).split(" "));
     }
 
     private static Path backUp(Path target, String options) throws IOException {
         return Path.of(
                 Pattern.compile(target + "/web-[-\\d]+")
-                        .matcher(vm("backup web --to " + target + options))
+                        .matcher(runVmCommand("backup web --to " + target + options))
                         .results()
                         .findFirst()
                         .orElseThrow()
@@ -41,96 +41,96 @@ class RestoreTest {
     }
 
     private void awaitProtected() {
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(cluster.vm("web").path("protection").asText())
                                 .isEqualTo("PROTECTED"));
     }
 
     @Test
-    void aRestoredVmNeedsNoBackupAndAnUnmountedTargetIsRefused(@TempDir Path target)
+    void restoredVmOutlivesBackupAndUnmountedTargetIsRejected(@TempDir Path target)
             throws IOException {
-        var guest = cluster.create("web", TestVm.Disk.MIRRORED);
+        var guest = cluster.createVm("web", TestVm.Disk.MIRRORED);
         assertThat(guest.append("kept")).contains(1L);
-        onServers("mount --bind %1$s %1$s".formatted(target));
+        runOnServers("mount --bind %1$s %1$s".formatted(target));
         try {
-            vm("stop web --wait");
+            runVmCommand("stop web --wait");
             var backup = backUp(target, "");
-            vm("start web --wait");
-            cluster.awaitAnswer(guest);
+            runVmCommand("start web --wait");
+            cluster.awaitReachable(guest);
             assertThat(guest.append("undone")).contains(2L);
 
-            aBackupThatDoesNotFitReplacesNothing(backup);
-            anUnreadableBackupWithoutChecksumsReplacesNothing(backup);
-            vm("restore --replace --wait " + backup);
+            assertOversizedBackupIsRejected(backup);
+            assertUnreadableLegacyBackupIsRejected(backup);
+            runVmCommand("restore --replace --wait " + backup);
             awaitProtected();
-            var next = backUp(target, " --keep 1");
+            var nextBackup = backUp(target, " --keep 1");
             assertThat(backup).doesNotExist();
-            serversRefuseDamage(next);
-            Script.run("rm", "-r", next.toString());
+            assertServersRejectDamagedBackup(nextBackup);
+            Script.run("rm", "-r", nextBackup.toString());
         } finally {
-            onServers("umount --lazy " + target);
+            runOnServers("umount --lazy " + target);
         }
-        assertThat(Api.call(LAB.lab(), "POST", "/api/v1/vms/web/backup?to=" + target, "").detail())
+        assertThat(RawApi.call(LAB.lab(), "POST", "/api/v1/vms/web/backup?to=" + target, "").errorText())
                 .contains("Mount the backup storage", "--accept-mount");
         assertThat(target).isEmptyDirectory();
 
-        var first = cluster.server("web");
+        var originalServer = cluster.serverOf("web");
         long epoch = cluster.epoch("web");
-        LAB.lab().kill(first);
-        cluster.awaitNewer("web", epoch, guest);
-        LAB.lab().start(first);
+        LAB.lab().kill(originalServer);
+        cluster.awaitNewerEpoch("web", epoch, guest);
+        LAB.lab().start(originalServer);
         awaitProtected();
-        assertThat(guest.lines()).isEqualTo(1);
-        vm("move web --wait " + first);
-        vm("stop web --wait");
-        vm("change web --memory 160M");
+        assertThat(guest.lineCount()).isEqualTo(1);
+        runVmCommand("move web --wait " + originalServer);
+        runVmCommand("stop web --wait");
+        runVmCommand("change web --memory 160M");
         assertThat(backUp(target, " --accept-mount")).isDirectory();
     }
 
     /** The API is used directly, so no command has verified the backup. */
-    private void serversRefuseDamage(Path backup) throws IOException {
+    private void assertServersRejectDamagedBackup(Path backup) throws IOException {
         Files.write(backup.resolve("data.qcow2"), new byte[512], StandardOpenOption.APPEND);
         var spec = (ObjectNode) new ObjectMapper().readTree(backup.resolve("vm.json").toFile());
         spec.put("name", "damaged").remove("nics");
-        assertThat(Api.call(LAB.lab(), "POST", "/api/v1/vms", spec.toString()).status())
+        assertThat(RawApi.call(LAB.lab(), "POST", "/api/v1/vms", spec.toString()).status())
                 .isEqualTo(201);
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(cluster.vm("damaged").path("explanation").asText())
                                 .contains("does not match its checksum"));
-        cluster.delete("damaged");
+        cluster.deleteVm("damaged");
     }
 
-    private static void aBackupThatDoesNotFitReplacesNothing(Path backup) throws IOException {
+    private static void assertOversizedBackupIsRejected(Path backup) throws IOException {
         var manifest = backup.resolve("backup.json");
         var original = Files.readString(manifest);
         Files.writeString(
                 manifest, original.replaceFirst("(restoredBytes\\D+\\d+)", "$1" + "0".repeat(9)));
-        assertThatThrownBy(() -> vm("restore --replace " + backup))
+        assertThatThrownBy(() -> runVmCommand("restore --replace " + backup))
                 .hasMessageContaining("The backup needs")
                 .hasMessageNotContaining("Powering off");
         Files.writeString(manifest, original);
     }
 
     /** Each server has its own mount namespace. */
-    private void onServers(String command) throws IOException {
+    private void runOnServers(String command) throws IOException {
         for (var server : LAB.lab().servers()) {
             Script.run(
-                    "nsenter -m -t %d %s".formatted(cluster.process(server), command).split(" "));
+                    "nsenter -m -t %d %s".formatted(cluster.nodePid(server), command).split(" "));
         }
     }
 
-    private static void anUnreadableBackupWithoutChecksumsReplacesNothing(Path backup)
+    private static void assertUnreadableLegacyBackupIsRejected(Path backup)
             throws IOException {
-        var old = Files.createDirectory(backup.resolveSibling("old"));
-        Files.copy(backup.resolve("vm.json"), old.resolve("vm.json"));
+        var legacyBackup = Files.createDirectory(backup.resolveSibling("old"));
+        Files.copy(backup.resolve("vm.json"), legacyBackup.resolve("vm.json"));
         var image = Files.readAllBytes(backup.resolve("data.qcow2"));
         Arrays.fill(image, image.length - 1500, image.length, (byte) -1);
-        Files.write(old.resolve("data.qcow2"), image);
-        assertThatThrownBy(() -> vm("restore --replace " + old))
+        Files.write(legacyBackup.resolve("data.qcow2"), image);
+        assertThatThrownBy(() -> runVmCommand("restore --replace " + legacyBackup))
                 .hasMessageContaining("cannot be read")
                 .hasMessageNotContaining("Powering off");
-        Script.run("rm", "-r", old.toString());
+        Script.run("rm", "-r", legacyBackup.toString());
     }
 }

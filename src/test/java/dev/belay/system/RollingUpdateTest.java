@@ -19,14 +19,14 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * A cluster of the last release gets this build, node by node, while its VMs run. Until all have
- * it, both builds work side by side. {@code ReleasedNodesTest} and {@code ReleasedVotersTest}
+ * it, both builds work side by side. {@code ReleaseCompatibilityTest} and {@code ReleasedVotersTest}
  * notice in seconds what older nodes do not understand.
  */
 @Tag("update")
 class RollingUpdateTest {
-    private static final Path RELEASED = Path.of(System.getenv("BELAY_RELEASE"), "target/lib");
-    private static final Path PROGRAM = Path.of("resources/either.sh").toAbsolutePath();
-    private static final Path PRESENT = Path.of("../../target/lib").toAbsolutePath().normalize();
+    private static final Path RELEASED_LIB = Path.of(System.getenv("BELAY_RELEASE"), "target/lib");
+    private static final Path LAUNCHER = Path.of("resources/either.sh").toAbsolutePath();
+    private static final Path CURRENT_LIB = Path.of("../../target/lib").toAbsolutePath().normalize();
     private static final String WITNESS = "witness";
 
     @RegisterExtension
@@ -34,12 +34,12 @@ class RollingUpdateTest {
             new LabExtension(
                     "update",
                     options ->
-                            options.withProgram(
+                            options.withNodeCommand(
                                             List.of(
                                                     "bash",
-                                                    PROGRAM.toString(),
-                                                    RELEASED.toString(),
-                                                    PRESENT.toString()))
+                                                    LAUNCHER.toString(),
+                                                    RELEASED_LIB.toString(),
+                                                    CURRENT_LIB.toString()))
                                     .withEnvironment(
                                             Map.of(
                                                     "JAVA_HOME",
@@ -50,73 +50,73 @@ class RollingUpdateTest {
                                                     "15s"))
                                     .withSettings("belay.calm.cool-down = 1s"));
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
     void bothBuildsWorkSideBySideUntilAllNodesAreUpdated(@TempDir Path backups) throws IOException {
         cluster.finishUpdate(); // to the newest version of the last release
-        var web = cluster.createWithALine("web");
-        var first = cluster.server("web");
-        var second = cluster.other(first);
+        var guest = cluster.createVmWithOneLine("web");
+        var firstServer = cluster.serverOf("web");
+        var secondServer = cluster.otherServer(firstServer);
 
-        update(WITNESS);
-        update(first);
-        assertThat(web.lines()).as("the VM has run on").isEqualTo(1);
+        updateNode(WITNESS);
+        updateNode(firstServer);
+        assertThat(guest.lineCount()).as("the VM has run on").isEqualTo(1);
         assertThat(releases())
-                .containsEntry(second, "0.3.0-SNAPSHOT [2,3]")
-                .containsEntry(WITNESS, present());
-        var refused = call(first, "POST", "/api/v1/cluster/version/finish");
-        assertThat(refused.status()).isEqualTo(409);
-        assertThat(refused.detail()).contains("requires Belay", second + " has");
+                .containsEntry(secondServer, "0.3.0-SNAPSHOT [2,3]")
+                .containsEntry(WITNESS, currentRelease());
+        var refusal = call(firstServer, "POST", "/api/v1/cluster/version/finish");
+        assertThat(refusal.status()).isEqualTo(409);
+        assertThat(refusal.errorText()).contains("requires Belay", secondServer + " has");
 
         // Each build places a VM, and the other one sees what becomes of it.
-        LAB.lab().vm(TestVm.of("late").withLevel("component").withDisk(TestVm.Disk.MIRRORED));
+        LAB.lab().createVm(TestVm.of("late").withLevel("component").withDisk(TestVm.Disk.MIRRORED));
         cluster.awaitRunning("late");
         for (var node : LAB.lab().nodes()) {
-            await().atMost(Cluster.PATIENCE)
+            await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
-                    .untilAsserted(() -> assertThat(vms(node)).containsOnlyKeys("late", "web"));
+                    .untilAsserted(() -> assertThat(vmStates(node)).containsOnlyKeys("late", "web"));
         }
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> cluster.vm("late").path("protection").asText().equals("PROTECTED"));
 
         backUpThroughBothBuilds(backups);
 
         // The old build takes over from the new one, and the new one from the old.
-        failOver("web", web);
-        failOver("web", web);
+        failOver("web", guest);
+        failOver("web", guest);
 
-        update(second);
-        assertThat(call(second, "POST", "/api/v1/cluster/version/finish").status()).isEqualTo(200);
+        updateNode(secondServer);
+        assertThat(call(secondServer, "POST", "/api/v1/cluster/version/finish").status()).isEqualTo(200);
         for (var node : LAB.lab().nodes()) {
-            await().atMost(Cluster.PATIENCE)
+            await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
                     .until(() -> versions(node).path("version").asInt() == ClusterVersion.NEWEST);
         }
-        var before = cluster.server("web");
+        var sourceServer = cluster.serverOf("web");
         // A server that has just started has to tell first which QEMU it has.
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> {
-                    var moved =
-                            call(first, "POST", "/api/v1/vms/web/move?to=" + cluster.other(before));
-                    assertThat(moved.status()).as(moved.detail()).isEqualTo(202);
+                    var response =
+                            call(firstServer, "POST", "/api/v1/vms/web/move?to=" + cluster.otherServer(sourceServer));
+                    assertThat(response.status()).as(response.errorText()).isEqualTo(202);
                 });
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> cluster.server("web").equals(cluster.other(before)));
+                .until(() -> cluster.serverOf("web").equals(cluster.otherServer(sourceServer)));
         cluster.awaitRunning("web");
-        cluster.assertOneCopy("web");
+        cluster.assertSingleQemu("web");
         // A client finds the guest a moment after it has moved.
-        await().atMost(Cluster.PATIENCE).until(() -> web.lines() == 1);
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> guest.lineCount() == 1);
 
-        refusesTheOldBuild(second);
+        assertOldBuildRefusesToStart(secondServer);
     }
 
     /** Each build prunes the backup that the other one requested, and nothing else. */
     private void backUpThroughBothBuilds(Path backups) throws IOException {
-        var foreign = Files.createDirectory(backups.resolve("late-20200101-000000"));
-        Files.writeString(foreign.resolve("vm.json"), "{}");
+        var unrelatedBackup = Files.createDirectory(backups.resolve("late-20200101-000000"));
+        Files.writeString(unrelatedBackup.resolve("vm.json"), "{}");
 
         for (var server : LAB.lab().servers()) {
             Script.run(
@@ -129,58 +129,58 @@ class RollingUpdateTest {
                     "--api=" + LAB.lab().api(server));
         }
 
-        assertThat(foreign).isNotEmptyDirectory();
+        assertThat(unrelatedBackup).isNotEmptyDirectory();
         assertThat(backups.toFile().list()).hasSize(2);
     }
 
-    private static void update(String node) throws IOException {
-        Files.writeString(updated(node), "");
+    private static void updateNode(String node) throws IOException {
+        Files.writeString(updateMarker(node), "");
         LAB.lab().crash(node);
-        LAB.lab().awaitReady(node, Cluster.PATIENCE);
+        LAB.lab().awaitReady(node, ClusterDriver.TIMEOUT);
     }
 
-    private static Path updated(String node) {
+    private static Path updateMarker(String node) {
         return LAB.lab().config(node).resolveSibling("updated");
     }
 
-    private void failOver(String vm, Guest guest) {
-        var server = cluster.server(vm);
+    private void failOver(String vm, GuestClient guest) {
+        var server = cluster.serverOf(vm);
         long epoch = cluster.epoch(vm);
         LAB.lab().kill(server);
-        cluster.awaitNewer(vm, epoch, guest);
-        assertThat(cluster.server(vm)).isEqualTo(cluster.other(server));
-        assertThat(guest.lines()).isEqualTo(1);
-        cluster.assertOneCopy(vm);
+        cluster.awaitNewerEpoch(vm, epoch, guest);
+        assertThat(cluster.serverOf(vm)).isEqualTo(cluster.otherServer(server));
+        assertThat(guest.lineCount()).isEqualTo(1);
+        cluster.assertSingleQemu(vm);
         LAB.lab().start(server);
-        LAB.lab().awaitReady(Cluster.PATIENCE);
+        LAB.lab().awaitReady(ClusterDriver.TIMEOUT);
     }
 
     /** The refusal comes from the old build, so it has the wording of that release. */
-    private static void refusesTheOldBuild(String node) throws IOException {
-        Files.delete(updated(node));
+    private static void assertOldBuildRefusesToStart(String node) throws IOException {
+        Files.delete(updateMarker(node));
         LAB.lab().crash(node);
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(LAB.lab().lastLogLines(node, 20))
                                 .anyMatch(line -> line.contains("This cluster requires Belay")));
-        Files.writeString(updated(node), "");
-        LAB.lab().awaitReady(node, Cluster.PATIENCE);
+        Files.writeString(updateMarker(node), "");
+        LAB.lab().awaitReady(node, ClusterDriver.TIMEOUT);
     }
 
-    private static Api.Answer call(String node, String method, String path) {
-        return Api.call(LAB.lab().api(node), method, path, "");
+    private static RawApi.Response call(String node, String method, String path) {
+        return RawApi.call(LAB.lab().api(node), method, path, "");
     }
 
     private static JsonNode versions(String node) {
         return call(node, "GET", "/api/v1/cluster/version").body();
     }
 
-    private static String present() {
+    private static String currentRelease() {
         return versions(WITNESS)
                 .path("nodes")
                 .valueStream()
                 .filter(node -> node.path("name").asText().equals(WITNESS))
-                .map(RollingUpdateTest::inWords)
+                .map(RollingUpdateTest::describeRelease)
                 .findFirst()
                 .orElseThrow();
     }
@@ -191,14 +191,14 @@ class RollingUpdateTest {
                 .valueStream()
                 .collect(
                         Collectors.toMap(
-                                node -> node.path("name").asText(), RollingUpdateTest::inWords));
+                                node -> node.path("name").asText(), RollingUpdateTest::describeRelease));
     }
 
-    private static String inWords(JsonNode node) {
+    private static String describeRelease(JsonNode node) {
         return node.path("release").asText() + " " + node.path("speaks");
     }
 
-    private static Map<String, String> vms(String node) {
+    private static Map<String, String> vmStates(String node) {
         return call(node, "GET", "/api/v1/vms")
                 .body()
                 .valueStream()

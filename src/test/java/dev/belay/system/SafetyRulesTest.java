@@ -21,12 +21,12 @@ class SafetyRulesTest {
     private static final Pattern RULE = Pattern.compile("(?m)^### (\\d+)\\. ");
 
     /** A comment's line may end in between. */
-    private static final String GAP = "[\\s*/]+";
+    private static final String SEPARATOR = "[\\s*/]+";
 
     /** Of one rule, or of several: {@code safety.md N, N and N}. */
     private static final Pattern CITATION =
             Pattern.compile(
-                    "(?i)\\bsafety(?:\\.md)?%1$s(\\d+(?:(?:,|%1$sand)%1$s\\d+)*)".formatted(GAP));
+                    "(?i)\\bsafety(?:\\.md)?%1$s(\\d+(?:(?:,|%1$sand)%1$s\\d+)*)".formatted(SEPARATOR));
 
     private static final Pattern NUMBER = Pattern.compile("\\d+");
 
@@ -37,7 +37,7 @@ class SafetyRulesTest {
                 .collect(Collectors.toSet());
     }
 
-    private static List<Integer> cited(String source) {
+    private static List<Integer> citedRules(String source) {
         return CITATION.matcher(source)
                 .results()
                 .flatMap(citation -> numbers(citation.group(1)))
@@ -49,7 +49,7 @@ class SafetyRulesTest {
     }
 
     /** Not all there is: builds may run in it. */
-    private static List<Path> folders() throws IOException {
+    private static List<Path> sourceDirectories() throws IOException {
         try (var modules = Files.list(ROOT)) {
             return Stream.concat(modules, Stream.of(ROOT))
                     .flatMap(module ->
@@ -61,43 +61,43 @@ class SafetyRulesTest {
     }
 
     private static List<Path> sources() throws IOException {
-        var found = new ArrayList<Path>();
-        for (var folder : folders()) {
-            try (var files = Files.walk(folder)) {
-                files.filter(file -> file.toString().matches(".*\\.(java|c)")).forEach(found::add);
+        var sources = new ArrayList<Path>();
+        for (var directory : sourceDirectories()) {
+            try (var files = Files.walk(directory)) {
+                files.filter(file -> file.toString().matches(".*\\.(java|c)")).forEach(sources::add);
             }
         }
-        return found;
+        return sources;
     }
 
     @Test
-    void everyRuleThatIsCitedIsThere() throws IOException {
+    void allCitedRulesExist() throws IOException {
         var rules = rules();
         int citations = 0;
         for (var source : sources()) {
-            var cited = cited(Files.readString(source));
-            citations += cited.size();
-            assertThat(rules).as("rules, cited by %s", source).containsAll(cited);
+            var citedRules = citedRules(Files.readString(source));
+            citations += citedRules.size();
+            assertThat(rules).as("rules, cited by %s", source).containsAll(citedRules);
         }
         assertThat(citations).isPositive();
     }
 
     @Test
-    void everyRuleThatTheExplorerSwitchesOffIsThere() throws IOException {
+    void allRulesUsedByModelCheckerExist() throws IOException {
         assertThat(rules())
                 .containsAll(
                         Arrays.stream(Rule.values())
-                                .flatMap(rule -> numbers(rule.number()))
+                                .flatMap(rule -> numbers(rule.ruleNumbers()))
                                 .toList());
     }
 
     @Test
-    void aRuleThatIsNotThereIsNoticed() throws IOException {
+    void detectsCitationOfUnknownRule() throws IOException {
         var comment =
                 " * Nobody may (safety.md %d, %d\n     * and\n * %d), see safety %d."
                         .formatted(1, 14, 99, 2);
 
-        assertThat(cited(comment)).containsExactly(1, 14, 99, 2);
+        assertThat(citedRules(comment)).containsExactly(1, 14, 99, 2);
         assertThat(rules()).contains(1, 14, 2).doesNotContain(99);
     }
 }

@@ -26,27 +26,27 @@ class ScreenTest {
 
     @RegisterExtension static final LabExtension LAB = new LabExtension("screen");
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     /** The picture of a screen on which nothing happens differs by its cursor at most. */
-    private record Picture(int width, int height, long bright) {
-        static Picture of(byte[] png) throws IOException {
+    private record Screenshot(int width, int height, long litPixels) {
+        static Screenshot of(byte[] png) throws IOException {
             var image = ImageIO.read(new ByteArrayInputStream(png));
-            long bright = 0;
+            long litPixels = 0;
             for (int y = 0; y < image.getHeight(); y++) {
                 for (int x = 0; x < image.getWidth(); x++) {
-                    bright += (image.getRGB(x, y) & 0xffffff) == 0 ? 0 : 1;
+                    litPixels += (image.getRGB(x, y) & 0xffffff) == 0 ? 0 : 1;
                 }
             }
-            return new Picture(image.getWidth(), image.getHeight(), bright);
+            return new Screenshot(image.getWidth(), image.getHeight(), litPixels);
         }
     }
 
     @Test
-    void aKeyChangesThePictureThroughAnyNodeAndAfterAFailover(@TempDir Path folder)
+    void keyPressChangesScreenViaAnyNodeAndAfterFailover(@TempDir Path directory)
             throws Exception {
-        var created =
-                Api.call(
+        var response =
+                RawApi.call(
                         LAB.lab(),
                         "POST",
                         "/api/v1/vms",
@@ -55,25 +55,25 @@ class ScreenTest {
                          "disks": [{"name": "root", "kind": "mirrored", "bus": "sata", "image": "%s"}],
                          "nics": [{"bridge": "br0", "model": "e1000e"}]}\
                         """
-                                .formatted(VM, typewriter(folder)));
-        assertThat(created.status()).as(created.detail()).isEqualTo(201);
-        await().atMost(Cluster.PATIENCE)
+                                .formatted(VM, writeEchoImage(directory)));
+        assertThat(response.status()).as(response.errorText()).isEqualTo(201);
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> cluster.vm(VM).path("protection").asText().equals("PROTECTED"));
 
         for (var api : LAB.lab().apis()) {
-            typeAndLook(api);
+            assertTypingChangesScreen(api);
         }
-        var first = cluster.server(VM);
-        LAB.lab().kill(first);
-        await().atMost(Cluster.PATIENCE)
+        var originalServer = cluster.serverOf(VM);
+        LAB.lab().kill(originalServer);
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> cluster.server(VM).equals(cluster.other(first)));
-        typeAndLook(LAB.lab().apis().getFirst());
+                .until(() -> cluster.serverOf(VM).equals(cluster.otherServer(originalServer)));
+        assertTypingChangesScreen(LAB.lab().apis().getFirst());
     }
 
     /** The image of a guest that writes on its screen what is typed, and does nothing else. */
-    private static Path typewriter(Path folder) throws IOException {
+    private static Path writeEchoImage(Path directory) throws IOException {
         var image = new byte[1024 * 1024];
         byte[] program = {
             0x30,
@@ -90,26 +90,26 @@ class ScreenTest {
         System.arraycopy(program, 0, image, 0, program.length);
         image[510] = 0x55;
         image[511] = (byte) 0xaa;
-        return Files.write(folder.resolve("typewriter.img"), image);
+        return Files.write(directory.resolve("typewriter.img"), image);
     }
 
-    private static void typeAndLook(URI api) throws Exception {
+    private static void assertTypingChangesScreen(URI api) throws Exception {
         // A server that has just taken over shows its screen in a moment.
-        var before =
-                await().atMost(Cluster.PATIENCE)
+        var initialScreen =
+                await().atMost(ClusterDriver.TIMEOUT)
                         .ignoreExceptions()
-                        .until(() -> picture(api), picture -> picture.width() > 0);
-        try (var viewer = new Viewer(api.resolve("/api/v1/vms/" + VM + "/screen"))) {
-            assertThat(viewer.width()).isEqualTo(before.width());
-            await().atMost(Cluster.PATIENCE)
+                        .until(() -> screenshot(api), screenshot -> screenshot.width() > 0);
+        try (var viewer = new MinimalVncClient(api.resolve("/api/v1/vms/" + VM + "/screen"))) {
+            assertThat(viewer.screenWidth()).isEqualTo(initialScreen.width());
+            await().atMost(ClusterDriver.TIMEOUT)
                     .until(() -> {
                         viewer.press('m');
-                        return picture(api).bright() > before.bright() + 50;
+                        return screenshot(api).litPixels() > initialScreen.litPixels() + 50;
                     });
         }
     }
 
-    private static Picture picture(URI api) throws IOException, InterruptedException {
+    private static Screenshot screenshot(URI api) throws IOException, InterruptedException {
         try (var client = HttpClient.newHttpClient()) {
             var request =
                     HttpRequest.newBuilder(api.resolve("/api/v1/vms/" + VM + "/screenshot"))
@@ -118,7 +118,7 @@ class ScreenTest {
             if (response.statusCode() != 200) {
                 throw new IOException("The answer has status " + response.statusCode());
             }
-            return Picture.of(response.body());
+            return Screenshot.of(response.body());
         }
     }
 }

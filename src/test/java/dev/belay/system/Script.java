@@ -13,21 +13,21 @@ final class Script {
     private Script() {}
 
     /** The JDK that Belay fetches for a system with an old libc runs only where it lies. */
-    static void needAJavaThatCanBePacked() {
+    static void assumeRelocatableJdk() {
         assumeThat(Path.of(System.getProperty("java.home"), "libc"))
                 .as("a JDK 25 of this system's own, to make packages with")
                 .doesNotExist();
     }
 
     /** Puts a script into a folder that is first on the PATH, in place of the real program. */
-    static void standIn(Path folder, String program, String script) throws IOException {
+    static void installFake(Path directory, String program, String script) throws IOException {
         // Another process writes it: what this one starts beside that would keep it busy.
         var writer =
                 new ProcessBuilder(
                                 "sh",
                                 "-c",
                                 "cat >\"$0\" && chmod 755 \"$0\"",
-                                folder.resolve(program).toString())
+                                directory.resolve(program).toString())
                         .redirectErrorStream(true)
                         .start();
         try (var input = writer.outputWriter()) {
@@ -37,10 +37,10 @@ final class Script {
     }
 
     static ProcessBuilder builder(String... command) {
-        var program = new ProcessBuilder(command).redirectErrorStream(true);
+        var builder = new ProcessBuilder(command).redirectErrorStream(true);
         // The jars are there, and Maven is at work on them.
-        program.environment().put("BELAY_BUILT", "yes");
-        return program;
+        builder.environment().put("BELAY_BUILT", "yes");
+        return builder;
     }
 
     /**
@@ -51,14 +51,14 @@ final class Script {
     static String run(String... command) throws IOException {
         var process = builder(command).start();
         List<String> lines = new ArrayList<>();
-        try (var output = process.inputReader()) {
-            for (var line = output.readLine(); line != null; line = output.readLine()) {
+        try (var reader = process.inputReader()) {
+            for (var line = reader.readLine(); line != null; line = reader.readLine()) {
                 System.out.println(line);
                 lines.add(line);
             }
         }
-        var shown = String.join("\n", lines);
-        assertThat(process.onExit().join().exitValue()).as(shown).isZero();
-        return shown;
+        var output = String.join("\n", lines);
+        assertThat(process.onExit().join().exitValue()).as(output).isZero();
+        return output;
     }
 }

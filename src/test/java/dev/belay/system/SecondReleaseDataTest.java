@@ -10,34 +10,34 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** What 0.1.0 stored: format 2. */
 @Tag("update")
-class SecondReleaseDataTest extends ReleasedCluster {
-    private static final Stored STORED = new Stored("0.1.0");
+class SecondReleaseDataTest extends ReleaseUpgradeTestBase {
+    private static final Recording RECORDING = new Recording("0.1.0");
 
-    @TempDir static Path folder;
+    @TempDir static Path directory;
 
     @RegisterExtension
     static final LabExtension LAB =
-            new LabExtension("released2", options -> STORED.unpack(options, folder));
+            new LabExtension("released2", options -> RECORDING.unpack(options, directory));
 
     SecondReleaseDataTest() {
-        super(LAB, STORED);
+        super(LAB, RECORDING);
     }
 
     @Test
-    void whatItsNodesDidNotKnowIsRefusedUntilTheUpdateIsFinal() {
+    void refusesNewFeaturesUntilUpdateIsFinished() {
         awaitThat(() -> {
-            var refused = Api.call(LAB.lab(), "POST", "/api/v1/vms/web/move?to=alpha", "");
-            assertThat(refused.status()).isEqualTo(409);
-            assertThat(refused.detail()).contains("belay update --finish");
+            var response = RawApi.call(LAB.lab(), "POST", "/api/v1/vms/web/move?to=alpha", "");
+            assertThat(response.status()).isEqualTo(409);
+            assertThat(response.errorText()).contains("belay update --finish");
         });
     }
 
     /** A VM can still be made of the disks of {@code kept}, which was deleted. */
     @Test
-    void theDisksOfADeletedVmAreKept() {
+    void keepsDisksOfDeletedVm() {
         awaitThat(() ->
-                assertThat(filesOf("kept", get("/api/v1/disks")))
+                assertThat(describeDiskFiles("kept", get("/api/v1/disks")))
                         .hasSize(2)
-                        .isEqualTo(filesOf("kept", STORED.json("files.json"))));
+                        .isEqualTo(describeDiskFiles("kept", RECORDING.json("files.json"))));
     }
 }

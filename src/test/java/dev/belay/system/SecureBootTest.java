@@ -17,81 +17,81 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("guests")
 class SecureBootTest {
     private static final String VM = "secure";
-    private static final String VARIABLES = "/sys/firmware/efi/efivars/";
-    private static final String OWN = VARIABLES + "Belay-be1a9000-0000-4000-8000-000000000001";
+    private static final String EFIVARS = "/sys/firmware/efi/efivars/";
+    private static final String TEST_VARIABLE = EFIVARS + "Belay-be1a9000-0000-4000-8000-000000000001";
 
     /** The first four bytes say that the variable is kept in the flash memory. */
-    private static final String NOTE =
+    private static final String DEFINE_WRITE_FUNCTION =
             "note() { chattr -i %1$s 2>/dev/null; printf '\\7\\0\\0\\0%%s' $1 >%1$s; }; "
-                    .formatted(OWN);
+                    .formatted(TEST_VARIABLE);
 
     @RegisterExtension static final LabExtension LAB = new LabExtension(VM);
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    void itsVariablesLiveThroughMovesLostServersAndABackup(@TempDir Path folder) throws Exception {
-        var server = DebianServer.create(LAB.lab(), VM, "uefi-secure");
-        assertSecure(server);
-        assertThat(server.tell("/protect?level=system").detail())
+    void uefiVariablesSurviveMigrationFailoverAndBackup(@TempDir Path directory) throws Exception {
+        var vm = DebianServer.create(LAB.lab(), VM, "uefi-secure");
+        assertSecureBootEnabled(vm);
+        assertThat(vm.postAction("/protect?level=system").errorText())
                 .contains("not support Secure Boot");
-        assertThat(server.tell("/protect?level=component").status()).isEqualTo(202);
-        server.awaitProtected();
-        var first = cluster.server(VM);
-        var second = cluster.other(first);
+        assertThat(vm.postAction("/protect?level=component").status()).isEqualTo(202);
+        vm.awaitProtected();
+        var source = cluster.serverOf(VM);
+        var target = cluster.otherServer(source);
 
-        server.run(
-                NOTE
+        vm.run(
+                DEFINE_WRITE_FUNCTION
                         + "(n=0; until [ -e /run/enough ]; do note $((n += 1)); sleep 0.2; done; touch /run/over) >/dev/null 2>&1 &");
-        assertThat(server.tell("/move?to=" + second).status()).isEqualTo(202);
-        await().atMost(Cluster.PATIENCE)
+        assertThat(vm.postAction("/move?to=" + target).status()).isEqualTo(202);
+        await().atMost(ClusterDriver.TIMEOUT)
                 .until(() ->
-                        Files.readString(LAB.lab().log(first)).contains("wrote a UEFI variable"));
-        assertThat(cluster.server(VM)).isEqualTo(first);
-        server.awaitProtected();
+                        Files.readString(LAB.lab().log(source)).contains("wrote a UEFI variable"));
+        assertThat(cluster.serverOf(VM)).isEqualTo(source);
+        vm.awaitProtected();
 
         // The guest writes variables while its copy is lost, and while that is made again.
-        var boot = server.guest().bootId();
-        LAB.lab().kill(second);
-        await().atMost(Cluster.PATIENCE)
+        var bootId = vm.guest().bootId();
+        LAB.lab().kill(target);
+        await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> cluster.vm(VM).path("protection").asText().equals("DEGRADED"));
-        LAB.lab().start(second);
-        server.awaitProtected();
-        server.run(
-                NOTE
+        LAB.lab().start(target);
+        vm.awaitProtected();
+        vm.run(
+                DEFINE_WRITE_FUNCTION
                         + "touch /run/enough; until [ -e /run/over ]; do sleep 0.2; done; note before-the-move");
 
-        assertThat(server.tell("/move?to=" + second).status()).isEqualTo(202);
-        await().atMost(Cluster.PATIENCE).until(() -> cluster.server(VM).equals(second));
-        server.awaitProtected();
-        assertThat(noted(server)).isEqualTo("before-the-move");
-        assertThat(server.guest().bootId()).isEqualTo(boot);
+        assertThat(vm.postAction("/move?to=" + target).status()).isEqualTo(202);
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> cluster.serverOf(VM).equals(target));
+        vm.awaitProtected();
+        assertThat(readVariable(vm)).isEqualTo("before-the-move");
+        assertThat(vm.guest().bootId()).isEqualTo(bootId);
 
-        server.run(NOTE + "note before-the-backup");
-        var backup = server.backUp(folder);
+        vm.run(DEFINE_WRITE_FUNCTION + "note before-the-backup");
+        var backup = vm.backUp(directory);
         assertThat(backup.path("remark").asText()).doesNotContain("not frozen");
-        server.run(NOTE + "note before-the-power-cut");
-        LAB.lab().kill(second);
+        vm.run(DEFINE_WRITE_FUNCTION + "note before-the-power-cut");
+        LAB.lab().kill(target);
 
-        var restored =
+        var restoredVm =
                 DebianServer.restore(LAB.lab(), "again", Path.of(backup.path("folder").asText()));
-        assertThat(noted(restored)).isEqualTo("before-the-backup");
-        assertSecure(restored);
-        server.awaitBoot();
-        assertThat(noted(server)).isEqualTo("before-the-power-cut");
-        assertSecure(server);
+        assertThat(readVariable(restoredVm)).isEqualTo("before-the-backup");
+        assertSecureBootEnabled(restoredVm);
+        vm.awaitBoot();
+        assertThat(readVariable(vm)).isEqualTo("before-the-power-cut");
+        assertSecureBootEnabled(vm);
     }
 
-    private static String noted(DebianServer server) throws Exception {
-        return server.run("cat %s | tail -c +5".formatted(OWN));
+    private static String readVariable(DebianServer vm) throws Exception {
+        return vm.run("cat %s | tail -c +5".formatted(TEST_VARIABLE));
     }
 
-    private static void assertSecure(DebianServer server) throws Exception {
-        assertThat(server.run("dmesg | grep secureboot:")).contains("Secure boot enabled");
+    private static void assertSecureBootEnabled(DebianServer vm) throws Exception {
+        assertThat(vm.run("dmesg | grep secureboot:")).contains("Secure boot enabled");
         assertThat(
-                        server.run(
+                        vm.run(
                                 "cat %1$sdb-* %1$sKEK-* | grep -aoE '[A-Za-z0-9 ]+CA 2023'"
-                                        .formatted(VARIABLES)))
+                                        .formatted(EFIVARS)))
                 .contains("Windows UEFI CA 2023", "Microsoft UEFI CA 2023", "KEK 2K CA 2023");
     }
 }

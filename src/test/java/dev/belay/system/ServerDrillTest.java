@@ -19,90 +19,90 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** A server is cut off on purpose, with a VM of each level on it. */
 @Tag("failover")
 class ServerDrillTest {
-    private static final String DRILL = "/api/v1/servers/alpha/drill";
+    private static final String DRILL_PATH = "/api/v1/servers/alpha/drill";
 
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @AfterEach
     void removeVms() {
         for (var vm : cluster.lab().get("/api/v1/vms").orElseThrow()) {
-            cluster.delete(vm.path("name").asText());
+            cluster.deleteVm(vm.path("name").asText());
         }
     }
 
     /** Of a node that goes on hearing the others. */
-    private URI witness() {
+    private URI witnessApi() {
         return cluster.lab().api(cluster.lab().nodes().getLast());
     }
 
-    private Guest createOnAlpha(String name, String level, TestVm.Disk disk) {
-        var vm = TestVm.of(name).withLevel(level).withDisk(disk).withAwait(Cluster.PATIENCE);
-        var guest = new Guest(cluster.lab().vm(vm).address());
-        assertThat(cluster.server(name)).isEqualTo("alpha");
+    private GuestClient createOnAlpha(String name, String level, TestVm.Disk disk) {
+        var vm = TestVm.of(name).withLevel(level).withDisk(disk).withBootTimeout(ClusterDriver.TIMEOUT);
+        var guest = new GuestClient(cluster.lab().createVm(vm).address());
+        assertThat(cluster.serverOf(name)).isEqualTo("alpha");
         return guest;
     }
 
-    private JsonNode awaitOver() {
-        return await().atMost(Cluster.PATIENCE)
+    private JsonNode awaitDrillResult() {
+        return await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(
-                        () -> Api.call(witness(), "GET", DRILL, "").body(),
+                        () -> RawApi.call(witnessApi(), "GET", DRILL_PATH, "").body(),
                         drill -> !drill.path("asForecast").isNull());
     }
 
     @Test
-    void eachVmGoesOnAsWasForecastForItsLevel() {
-        cluster.tell("bravo", "/maintenance");
-        var web = createOnAlpha("web", "RESTART", TestVm.Disk.SHARED);
-        var shop = createOnAlpha("shop", "COMPONENT", TestVm.Disk.MIRRORED);
-        var twin = createOnAlpha("twin", "SYSTEM", TestVm.Disk.MIRRORED);
-        cluster.tell("bravo", "/activate");
-        var outcomes = Map.of("web", "BOOTS", "shop", "BOOTS", "twin", "TAKEN_OVER");
-        outcomes.forEach((vm, outcome) -> cluster.forecast("alpha", vm, outcome));
-        assertThat(web.append("kept")).contains(1L);
-        assertThat(shop.append("kept")).contains(1L);
+    void vmsOfAllProtectionLevelsRecoverAsPredicted() {
+        cluster.postServerAction("bravo", "/maintenance");
+        var webGuest = createOnAlpha("web", "RESTART", TestVm.Disk.SHARED);
+        var shopGuest = createOnAlpha("shop", "COMPONENT", TestVm.Disk.MIRRORED);
+        var lockstepGuest = createOnAlpha("twin", "SYSTEM", TestVm.Disk.MIRRORED);
+        cluster.postServerAction("bravo", "/activate");
+        var expectedOutcomes = Map.of("web", "BOOTS", "shop", "BOOTS", "twin", "TAKEN_OVER");
+        expectedOutcomes.forEach((vm, outcome) -> cluster.awaitForecast("alpha", vm, outcome));
+        assertThat(webGuest.append("kept")).contains(1L);
+        assertThat(shopGuest.append("kept")).contains(1L);
 
-        try (var client = Twin.establishedClient(twin.address())) {
-            var begun = Api.call(witness(), "POST", DRILL, "");
-            assertThat(begun.status()).as("%s", begun.body()).isEqualTo(202);
-            assertThat(Api.call(witness(), "POST", DRILL, "").status()).isEqualTo(409);
-            var over = awaitOver();
+        try (var client = LockstepVmDriver.connectClient(lockstepGuest.address())) {
+            var startResponse = RawApi.call(witnessApi(), "POST", DRILL_PATH, "");
+            assertThat(startResponse.status()).as("%s", startResponse.body()).isEqualTo(202);
+            assertThat(RawApi.call(witnessApi(), "POST", DRILL_PATH, "").status()).isEqualTo(409);
+            var result = awaitDrillResult();
 
-            assertThat(over.path("asForecast").asBoolean()).as("%s", over).isTrue();
-            assertThat(over.path("stage").asText()).isEqualTo("BACK");
-            assertThat(over.path("vms")).hasSize(outcomes.size());
-            for (var vm : over.path("vms")) {
+            assertThat(result.path("asForecast").asBoolean()).as("%s", result).isTrue();
+            assertThat(result.path("stage").asText()).isEqualTo("BACK");
+            assertThat(result.path("vms")).hasSize(expectedOutcomes.size());
+            for (var vm : result.path("vms")) {
                 assertThat(vm.at("/measured/outcome").asText())
                         .as("%s", vm)
-                        .isEqualTo(outcomes.get(vm.path("vm").asText()));
+                        .isEqualTo(expectedOutcomes.get(vm.path("vm").asText()));
                 assertThat(vm.at("/measured/server").asText()).isEqualTo("bravo");
             }
-            assertThat(client.seenSoon()).matches(SteadyClient.Seen::isFlawless);
+            assertThat(client.awaitSettledStats()).matches(SteadyClient.Stats::isErrorFree);
         }
-        cluster.awaitAnswer(web);
-        cluster.awaitAnswer(shop);
-        assertThat(web.lines()).as("acknowledged lines").isEqualTo(1);
-        assertThat(shop.lines()).as("acknowledged lines").isEqualTo(1);
-        cluster.awaitOneCopy("web");
-        cluster.awaitOneCopy("shop");
-        cluster.lab().awaitLockstep("twin", Cluster.PATIENCE);
+        cluster.awaitReachable(webGuest);
+        cluster.awaitReachable(shopGuest);
+        assertThat(webGuest.lineCount()).as("acknowledged lines").isEqualTo(1);
+        assertThat(shopGuest.lineCount()).as("acknowledged lines").isEqualTo(1);
+        cluster.awaitSingleQemu("web");
+        cluster.awaitSingleQemu("shop");
+        cluster.lab().awaitLockstep("twin", ClusterDriver.TIMEOUT);
     }
 
     @Test
-    void belayBeginsOneByItselfWhenItIsTime() {
-        var time = Instant.now().plusSeconds(70).truncatedTo(ChronoUnit.MINUTES);
-        var plan = "{\"at\": \"%s\"}".formatted(time.atZone(ZoneOffset.UTC).toLocalTime());
+    void scheduledDrillStartsAutomatically() {
+        var scheduledTime = Instant.now().plusSeconds(70).truncatedTo(ChronoUnit.MINUTES);
+        var plan = "{\"at\": \"%s\"}".formatted(scheduledTime.atZone(ZoneOffset.UTC).toLocalTime());
         try {
-            assertThat(Api.call(witness(), "POST", "/api/v1/drills", plan).status()).isEqualTo(200);
+            assertThat(RawApi.call(witnessApi(), "POST", "/api/v1/drills", plan).status()).isEqualTo(200);
 
-            var held =
-                    await().atMost(Cluster.PATIENCE)
+            var finishedDrills =
+                    await().atMost(ClusterDriver.TIMEOUT)
                             .ignoreExceptions()
                             .until(
                                     () ->
-                                            Api.call(witness(), "GET", "/api/v1/drills", "")
+                                            RawApi.call(witnessApi(), "GET", "/api/v1/drills", "")
                                                     .body()
                                                     .path("last")
                                                     .valueStream()
@@ -113,36 +113,36 @@ class ServerDrillTest {
                                                                     && !Instant.parse(
                                                                                     drill.path("at")
                                                                                             .asText())
-                                                                            .isBefore(time))
+                                                                            .isBefore(scheduledTime))
                                                     .toList(),
                                     drills -> !drills.isEmpty());
 
-            assertThat(held)
+            assertThat(finishedDrills)
                     .singleElement()
                     .satisfies(drill ->
                             assertThat(drill.path("course").asText())
                                     .as("%s", drill)
                                     .isEqualTo("AS_FORECAST"));
         } finally {
-            var _ = Api.call(witness(), "DELETE", "/api/v1/drills", "");
+            var _ = RawApi.call(witnessApi(), "DELETE", "/api/v1/drills", "");
         }
     }
 
     /** Whoever could end it is dead, so the kernel does. */
     @Test
-    void itEndsAlsoIfTheServersProcessDies() {
-        var begun =
-                await().atMost(Cluster.PATIENCE)
+    void drillEndsEvenIfNodeProcessCrashes() {
+        var startResponse =
+                await().atMost(ClusterDriver.TIMEOUT)
                         .until(
-                                () -> Api.call(witness(), "POST", DRILL, ""),
-                                answer -> answer.status() == 202);
-        assertThat(begun.body().path("stage").asText()).isEqualTo("CUT");
-        await().atMost(Cluster.PATIENCE)
+                                () -> RawApi.call(witnessApi(), "POST", DRILL_PATH, ""),
+                                response -> response.status() == 202);
+        assertThat(startResponse.body().path("stage").asText()).isEqualTo("CUT");
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> !cluster.node("alpha").path("reachable").asBoolean());
         cluster.lab().crash("alpha");
 
-        assertThat(awaitOver().path("stage").asText()).isEqualTo("BACK");
-        cluster.lab().awaitReady("alpha", Cluster.PATIENCE);
+        assertThat(awaitDrillResult().path("stage").asText()).isEqualTo("BACK");
+        cluster.lab().awaitReady("alpha", ClusterDriver.TIMEOUT);
     }
 }

@@ -13,37 +13,37 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 class ServerLossTest {
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    void itsVmRunsOnTheOtherServerWithEveryAcknowledgedWriteAndAReport() {
-        var guest = cluster.create("web", TestVm.Disk.SHARED);
-        var before = cluster.server("web");
+    void failsOverAfterPowerCutWithoutLosingWrites() {
+        var guest = cluster.createVm("web", TestVm.Disk.SHARED);
+        var originalServer = cluster.serverOf("web");
         var epoch = cluster.epoch("web");
         for (int line = 1; line <= 20; line++) {
             assertThat(guest.append("line " + line)).contains((long) line);
         }
 
-        var forecast = cluster.forecast(before, "web", "BOOTS");
+        var forecast = cluster.awaitForecast(originalServer, "web", "BOOTS");
 
-        cluster.lab().kill(before);
-        cluster.awaitNewer("web", epoch, guest);
+        cluster.lab().kill(originalServer);
+        cluster.awaitNewerEpoch("web", epoch, guest);
 
-        assertThat(cluster.server("web"))
-                .isEqualTo(cluster.other(before))
+        assertThat(cluster.serverOf("web"))
+                .isEqualTo(cluster.otherServer(originalServer))
                 .as("as was forecast")
                 .isEqualTo(forecast.path("server").asText());
-        cluster.assertOneCopy("web");
-        assertThat(guest.lines()).as("lines on its disk").isEqualTo(20);
-        var report = cluster.lastReport("web");
-        assertThat(report.path("from").asText()).isEqualTo(before);
-        assertThat(report.path("to").asText()).isEqualTo(cluster.other(before));
+        cluster.assertSingleQemu("web");
+        assertThat(guest.lineCount()).as("lines on its disk").isEqualTo(20);
+        var report = cluster.lastFailoverReport("web");
+        assertThat(report.path("from").asText()).isEqualTo(originalServer);
+        assertThat(report.path("to").asText()).isEqualTo(cluster.otherServer(originalServer));
         assertThat(report.path("totalMs").asLong()).isPositive();
-        assertThat(cluster.steps(report))
-                .anyMatch(step -> step.startsWith("no heartbeats from " + before))
-                .anyMatch(step -> step.startsWith("fencing " + before))
+        assertThat(cluster.stepDescriptions(report))
+                .anyMatch(step -> step.startsWith("no heartbeats from " + originalServer))
+                .anyMatch(step -> step.startsWith("fencing " + originalServer))
                 .anyMatch(step -> step.contains("lease expired during"))
-                .anyMatch(step -> step.contains("running on " + cluster.other(before)));
+                .anyMatch(step -> step.contains("running on " + cluster.otherServer(originalServer)));
         assertThat(
                         report.path("steps")
                                 .valueStream()
@@ -53,39 +53,39 @@ class ServerLossTest {
                 .as("an effect with its duration")
                 .isPositive();
 
-        cluster.lab().start(before);
-        cluster.lab().awaitReady(before, Cluster.PATIENCE);
-        assertThat(cluster.server("web"))
+        cluster.lab().start(originalServer);
+        cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
+        assertThat(cluster.serverOf("web"))
                 .as("where it runs when the lost server is back")
-                .isEqualTo(cluster.other(before));
-        cluster.assertOneCopy("web");
+                .isEqualTo(cluster.otherServer(originalServer));
+        cluster.assertSingleQemu("web");
         // Ready by its own account, it counts as a refuge once the others hear it, too.
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> {
                     var vm = cluster.vm("web");
                     assertThat(vm.path("protection").asText()).as("%s", vm).isEqualTo("PROTECTED");
                 });
-        cluster.delete("web");
+        cluster.deleteVm("web");
     }
 
     @Test
-    void aServerWhoseProcessesAllDiedIsFencedByWhatItsKernelRefuses() {
-        var guest = cluster.createWithALine("emptied");
-        var before = cluster.server("emptied");
+    void fencesServerThatRefusesConnectionsAfterAllProcessesExit() {
+        var guest = cluster.createVmWithOneLine("emptied");
+        var originalServer = cluster.serverOf("emptied");
         var epoch = cluster.epoch("emptied");
 
-        cluster.lab().killProcesses(before);
-        cluster.awaitNewer("emptied", epoch, guest);
+        cluster.lab().killProcesses(originalServer);
+        cluster.awaitNewerEpoch("emptied", epoch, guest);
 
-        cluster.assertMovedForRefusals("emptied", guest, before);
-        assertThat(cluster.steps(cluster.lastReport("emptied")))
+        cluster.assertFailedOverAfterRefusedConnections("emptied", guest, originalServer);
+        assertThat(cluster.stepDescriptions(cluster.lastFailoverReport("emptied")))
                 .anyMatch(step -> step.contains("no Belay processes"))
-                .anyMatch(step -> step.startsWith("fencing " + before))
+                .anyMatch(step -> step.startsWith("fencing " + originalServer))
                 // Refusals are evidence and no proof.
                 .anyMatch(step -> step.contains("lease expired during"));
-        cluster.lab().start(before);
-        cluster.lab().awaitReady(before, Cluster.PATIENCE);
-        cluster.delete("emptied");
+        cluster.lab().start(originalServer);
+        cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
+        cluster.deleteVm("emptied");
     }
 
     /**
@@ -94,25 +94,25 @@ class ServerLossTest {
      */
     @Test
     @Tag("smoke")
-    void aServerThatIsPausedBeyondItsLeaseAndGoesOnIsMute() {
-        var guest = cluster.create("pausable", TestVm.Disk.EPHEMERAL);
-        var before = cluster.server("pausable");
+    void pausedServerSendsNothingAfterLeaseExpires() {
+        var guest = cluster.createVm("pausable", TestVm.Disk.EPHEMERAL);
+        var originalServer = cluster.serverOf("pausable");
         var epoch = cluster.epoch("pausable");
-        try (var history = History.of(cluster.lab(), "pausable", guest, TestVm.Disk.EPHEMERAL)) {
-            cluster.lab().pause(before);
-            cluster.awaitNewer("pausable", epoch, guest);
+        try (var history = VmHistoryChecker.start(cluster.lab(), "pausable", guest, TestVm.Disk.EPHEMERAL)) {
+            cluster.lab().pause(originalServer);
+            cluster.awaitNewerEpoch("pausable", epoch, guest);
             var bootId = guest.bootId();
-            new AwakenedCopy(cluster.lab(), "pausable", before).speaksInVain();
-            cluster.lab().resume(before);
+            new StaleQemu(cluster.lab(), "pausable", originalServer).resumeAndAwaitTraffic();
+            cluster.lab().resume(originalServer);
 
-            await().atMost(Cluster.PATIENCE)
+            await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(cluster.lab().serversRunning("pausable"))
-                                    .containsExactly(cluster.other(before)));
-            cluster.lab().awaitReady(before, Cluster.PATIENCE);
+                                    .containsExactly(cluster.otherServer(originalServer)));
+            cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
             assertThat(guest.bootId()).isEqualTo(bootId);
             history.check();
         }
-        cluster.delete("pausable");
+        cluster.deleteVm("pausable");
     }
 }

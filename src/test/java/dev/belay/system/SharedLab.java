@@ -24,35 +24,35 @@ public final class SharedLab implements ClassOrderer, BeforeAllCallback {
     public void orderClasses(ClassOrdererContext context) {
         context.getClassDescriptors()
                 .sort(
-                        Comparator.comparing((ClassDescriptor one) -> !isUsedBy(one.getTestClass()))
+                        Comparator.comparing((ClassDescriptor descriptor) -> !isUsedBy(descriptor.getTestClass()))
                                 .thenComparing(ClassDescriptor::getDisplayName));
     }
 
     @Override
     public void beforeAll(ExtensionContext context) {
         if (!isUsedBy(context.getRequiredTestClass())) {
-            idle(context).ifPresent(Lab::down);
+            removeIdleLab(context).ifPresent(Lab::down);
         }
     }
 
     /** Returns the lab that the last class left, or a new one. */
-    static Lab take(ExtensionContext context, Supplier<Lab> up) {
-        return idle(context).orElseGet(up);
+    static Lab acquire(ExtensionContext context, Supplier<Lab> labFactory) {
+        return removeIdleLab(context).orElseGet(labFactory);
     }
 
     /** Keeps the lab for the next class. JUnit closes it if there is none. */
-    static void giveBack(ExtensionContext context, Lab lab) {
+    static void release(ExtensionContext context, Lab lab) {
         context.getRoot().getStore(NAMESPACE).put(Lab.class, lab);
     }
 
-    private static Optional<Lab> idle(ExtensionContext context) {
+    private static Optional<Lab> removeIdleLab(ExtensionContext context) {
         return Optional.ofNullable(
                 context.getRoot().getStore(NAMESPACE).remove(Lab.class, Lab.class));
     }
 
-    private static boolean isUsedBy(Class<?> test) {
+    private static boolean isUsedBy(Class<?> testClass) {
         return AnnotationSupport.findAnnotatedFieldValues(
-                        test, RegisterExtension.class, LabExtension.class)
+                        testClass, RegisterExtension.class, LabExtension.class)
                 .stream()
                 .anyMatch(LabExtension::isShared);
     }

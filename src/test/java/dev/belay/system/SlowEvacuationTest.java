@@ -18,13 +18,13 @@ class SlowEvacuationTest {
     static final LabExtension LAB = new LabExtension("slowevac", options -> options);
 
     @Test
-    void aShutdownWaitsWhileAMigrationAdvances() {
+    void shutdownWaitsWhileMigrationProgresses() {
         var lab = LAB.lab();
-        var cluster = new Cluster(lab);
-        var guest = cluster.create("web", TestVm.Disk.EPHEMERAL);
-        var boot = guest.bootId().orElseThrow();
-        var server = cluster.server("web");
-        lab.slow(server, 3);
+        var cluster = new ClusterDriver(lab);
+        var guest = cluster.createVm("web", TestVm.Disk.EPHEMERAL);
+        var bootId = guest.bootId().orElseThrow();
+        var server = cluster.serverOf("web");
+        lab.limitBandwidth(server, 3);
 
         var shutdown = CompletableFuture.runAsync(() -> lab.shutDown(server));
         await().atMost(Duration.ofMinutes(5))
@@ -35,8 +35,8 @@ class SlowEvacuationTest {
         lab.heal(server);
         shutdown.join();
 
-        assertThat(cluster.server("web")).isEqualTo(cluster.other(server));
-        cluster.awaitAnswer(guest);
-        assertThat(guest.bootId()).contains(boot);
+        assertThat(cluster.serverOf("web")).isEqualTo(cluster.otherServer(server));
+        cluster.awaitReachable(guest);
+        assertThat(guest.bootId()).contains(bootId);
     }
 }

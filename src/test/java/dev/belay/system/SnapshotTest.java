@@ -30,101 +30,101 @@ class SnapshotTest {
             new LabExtension(
                     "snapshot", options -> options.withSettings("belay.calm.cool-down = 1s"));
 
-    private static final int SHELL = 10;
+    private static final int SHELL_PORT = 10;
     private static final long MIB = 1 << 20;
 
     private final Lab lab = LAB.lab();
-    private final Cluster cluster = new Cluster(lab);
+    private final ClusterDriver cluster = new ClusterDriver(lab);
 
     @AfterEach
-    void leaveAsFound() {
+    void cleanUp() {
         lab.servers().forEach(lab::start);
-        lab.awaitReady(Cluster.PATIENCE);
+        lab.awaitReady(ClusterDriver.TIMEOUT);
         lab.get("/api/v1/vms")
                 .orElseThrow()
-                .forEach(vm -> cluster.delete(vm.path("name").asText()));
+                .forEach(vm -> cluster.deleteVm(vm.path("name").asText()));
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"restart", "component", "system"})
-    void aDiskGrowsAndIsReverted(String level) throws IOException {
+    void growsDiskAndRevertsToSnapshot(String level) throws IOException {
         var guest = createWithShell(level);
-        belay("vm protect %s --level %s --wait", level, level);
+        runBelay("vm protect %s --level %s --wait", level, level);
         awaitProtected(level);
         assertThat(guest.append("kept")).contains(1L);
-        belay("vm snapshot %s one --wait", level);
+        runBelay("vm snapshot %s one --wait", level);
         assertThat(guest.append("discarded")).contains(2L);
-        belay("vm snapshot %s two --wait", level);
+        runBelay("vm snapshot %s two --wait", level);
 
-        var boot = guest.bootId();
-        belay("vm change %s --disk data=200M", level);
+        var bootId = guest.bootId();
+        runBelay("vm change %s --disk data=200M", level);
         assertThat(guest.append("while it grows")).contains(3L);
         awaitProtected(level);
-        assertThat(guest.bootId()).isEqualTo(boot);
+        assertThat(guest.bootId()).isEqualTo(bootId);
         assertThat(guest.append("grown")).contains(4L);
-        assertThat(guest.ask(SHELL, "cat /sys/block/vda/size"))
+        assertThat(guest.request(SHELL_PORT, "cat /sys/block/vda/size"))
                 .contains(String.valueOf(200 * MIB / 512));
         assertThat(
-                        guest.ask(
-                                SHELL,
+                        guest.request(
+                                SHELL_PORT,
                                 "echo new | dd of=/dev/vda bs=1M seek=199 conv=fsync 2>/dev/null; echo $?"))
                 .contains("0");
         for (var server : lab.servers()) {
-            assertThat(leg(server, level)).hasSize(200 * MIB);
-            try (var file = new RandomAccessFile(leg(server, level).toFile(), "r")) {
+            assertThat(diskCopy(server, level)).hasSize(200 * MIB);
+            try (var file = new RandomAccessFile(diskCopy(server, level).toFile(), "r")) {
                 file.seek(199 * MIB);
                 assertThat(file.readLine()).isEqualTo("new");
             }
         }
 
-        belay("vm snapshots %s --remove one", level);
-        belay("vm revert %s two --yes --wait", level);
-        cluster.awaitAnswer(guest);
-        assertThat(guest.lines()).isEqualTo(2);
+        runBelay("vm snapshots %s --remove one", level);
+        runBelay("vm revert %s two --yes --wait", level);
+        cluster.awaitReachable(guest);
+        assertThat(guest.lineCount()).isEqualTo(2);
         // Only now: an emulated secondary can crash while the guest boots, and is then replaced.
         awaitProtected(level);
-        assertThat(Files.mismatch(leg("alpha", level), leg("bravo", level))).isEqualTo(-1);
+        assertThat(Files.mismatch(diskCopy("alpha", level), diskCopy("bravo", level))).isEqualTo(-1);
 
         // The VM needs the snapshot no longer, not even for a new second copy.
-        belay("vm snapshots %s --remove two", level);
-        assertThat(belay("vm snapshots %s", level)).contains("no snapshots");
-        belay("vm migrate %s %s --wait", level, cluster.other(cluster.server(level)));
+        runBelay("vm snapshots %s --remove two", level);
+        assertThat(runBelay("vm snapshots %s", level)).contains("no snapshots");
+        runBelay("vm migrate %s %s --wait", level, cluster.otherServer(cluster.serverOf(level)));
         awaitProtected(level);
         assertThat(guest.append("after")).contains(3L);
     }
 
     @Test
-    void aRevertIsFinishedAfterAPowerCut() {
-        var guest = cluster.create("cut", TestVm.Disk.MIRRORED);
+    void revertCompletesAfterPowerCut() {
+        var guest = cluster.createVm("cut", TestVm.Disk.MIRRORED);
         awaitProtected("cut");
         guest.append("kept");
-        belay("vm snapshot cut one --wait");
+        runBelay("vm snapshot cut one --wait");
         guest.append("discarded");
-        var server = cluster.server("cut");
+        var server = cluster.serverOf("cut");
 
         lab.kill(server);
-        belay("vm revert cut one --yes");
+        runBelay("vm revert cut one --yes");
 
         cluster.awaitRunning("cut");
         lab.start(server);
         awaitProtected("cut");
-        cluster.awaitAnswer(guest);
-        assertThat(guest.lines()).isEqualTo(1);
-        assertThat(belay("vm verify cut --no-repair")).doesNotContain("differ");
+        cluster.awaitReachable(guest);
+        assertThat(guest.lineCount()).isEqualTo(1);
+        assertThat(runBelay("vm verify cut --no-repair")).doesNotContain("differ");
     }
 
     @Test
-    void anIncrementalBackupHoldsOnlyTheChangesAndRestores(@TempDir Path folder)
+    void incrementalBackupContainsOnlyChangesAndCanBeRestored(@TempDir Path directory)
             throws IOException {
         var random = new Random(1);
         var bytes = new byte[64 * (int) MIB];
         random.nextBytes(bytes);
-        var image = Files.write(folder.resolve("full.raw"), bytes);
-        var target = Files.createDirectory(folder.resolve("backups"));
-        belay("vm create data --memory 64M --image %s --wait", image);
+        var image = Files.write(directory.resolve("full.raw"), bytes);
+        var target = Files.createDirectory(directory.resolve("backups"));
+        runBelay("vm create data --memory 64M --image %s --wait", image);
         awaitProtected("data");
-        belay("vm stop data --kill --wait");
-        var full = backUp(target);
+        runBelay("vm stop data --kill --wait");
+        var fullBackup = backUp(target);
 
         for (int k = 0; k < bytes.length / 4096 / 100; k++) {
             var block = new byte[4096];
@@ -137,97 +137,97 @@ class SnapshotTest {
                     block.length);
         }
         for (var server : lab.servers()) {
-            Files.write(lab.disks(server).resolve("legs/data/root.raw"), bytes);
+            Files.write(lab.disksDirectory(server).resolve("legs/data/root.raw"), bytes);
         }
-        var increment = backUp(target);
+        var incrementalBackup = backUp(target);
 
         double ratio =
-                (double) Files.size(increment.resolve("root.qcow2"))
-                        / Files.size(full.resolve("root.qcow2"));
+                (double) Files.size(incrementalBackup.resolve("root.qcow2"))
+                        / Files.size(fullBackup.resolve("root.qcow2"));
         System.out.printf("measured: the increment is %.2f%% of the full backup%n", 100 * ratio);
         assertThat(ratio).isLessThan(0.02);
-        assertThat(belay("vm backup verify %s", target)).doesNotContain("damaged");
-        belay("vm restore %s --as copy --wait", increment);
-        assertThat(lab.disks(cluster.server("copy")).resolve("legs/copy/root.raw"))
+        assertThat(runBelay("vm backup verify %s", target)).doesNotContain("damaged");
+        runBelay("vm restore %s --as copy --wait", incrementalBackup);
+        assertThat(lab.disksDirectory(cluster.serverOf("copy")).resolve("legs/copy/root.raw"))
                 .hasBinaryContent(bytes);
-        belay("vm clone data twin");
-        belay("vm start twin --wait");
-        assertThat(lab.disks(cluster.server("twin")).resolve("legs/twin/root.raw"))
+        runBelay("vm clone data twin");
+        runBelay("vm start twin --wait");
+        assertThat(lab.disksDirectory(cluster.serverOf("twin")).resolve("legs/twin/root.raw"))
                 .hasBinaryContent(bytes);
 
-        belay("vm clone data older --from %s", full.getFileName());
-        belay("vm start older --wait");
-        assertThat(lab.disks(cluster.server("older")).resolve("legs/older/root.raw"))
+        runBelay("vm clone data older --from %s", fullBackup.getFileName());
+        runBelay("vm start older --wait");
+        assertThat(lab.disksDirectory(cluster.serverOf("older")).resolve("legs/older/root.raw"))
                 .hasSameBinaryContentAs(image);
 
-        var away = Files.move(full, folder.resolve("away"));
+        var movedBackup = Files.move(fullBackup, directory.resolve("away"));
         var refusal =
-                Api.call(lab, "POST", "/api/v1/vms/data/revert?to=" + increment.getFileName(), "");
-        assertThat(refusal.detail())
-                .contains("depends on the backup " + full.getFileName(), "Nothing was changed");
-        Files.move(away, full);
-        var third = backUp(target);
-        assertThat(full).as("the increment, which is kept, needs it").exists();
-        assertThat(Files.size(third.resolve("root.qcow2")))
+                RawApi.call(lab, "POST", "/api/v1/vms/data/revert?to=" + incrementalBackup.getFileName(), "");
+        assertThat(refusal.errorText())
+                .contains("depends on the backup " + fullBackup.getFileName(), "Nothing was changed");
+        Files.move(movedBackup, fullBackup);
+        var thirdBackup = backUp(target);
+        assertThat(fullBackup).as("the increment, which is kept, needs it").exists();
+        assertThat(Files.size(thirdBackup.resolve("root.qcow2")))
                 .as("a new chain")
                 .isGreaterThan(60 * MIB);
 
-        api("PUT", "/backup-pins/test?folder=" + increment);
+        callApi("PUT", "/backup-pins/test?folder=" + incrementalBackup);
         backUp(target);
-        assertThat(api("DELETE", "/vms/data/backups/" + increment.getFileName()).toString())
+        assertThat(callApi("DELETE", "/vms/data/backups/" + incrementalBackup.getFileName()).toString())
                 .contains("still needs");
-        assertThat(full).as("the pinned increment needs it").exists();
-        api("DELETE", "/backup-pins/test");
+        assertThat(fullBackup).as("the pinned increment needs it").exists();
+        callApi("DELETE", "/backup-pins/test");
         backUp(target);
-        assertThat(full).doesNotExist();
+        assertThat(fullBackup).doesNotExist();
     }
 
     @Test
-    void aRevertIsUndoneWhenItsSnapshotIsOnAServerThatIsDown() throws IOException {
-        var guest = cluster.create("undo", TestVm.Disk.MIRRORED);
+    void undoesRevertWhileServerWithSnapshotIsDown() throws IOException {
+        var guest = cluster.createVm("undo", TestVm.Disk.MIRRORED);
         awaitProtected("undo");
         guest.append("saved");
-        belay("vm snapshot undo pre --wait");
+        runBelay("vm snapshot undo pre --wait");
         guest.append("after the snapshot");
-        var readers = api("GET", "/vms/undo/backups").at("/0/servers");
-        assertThat(readers).hasSize(1);
+        var snapshotServers = callApi("GET", "/vms/undo/backups").at("/0/servers");
+        assertThat(snapshotServers).hasSize(1);
         stop("undo");
         addExtraDisk();
         start("undo", guest);
         awaitProtected("undo");
         stop("undo");
 
-        assertThatThrownBy(() -> belay("vm revert undo pre")).hasMessageContaining("(extra)");
-        assertThat(belay("vm revert undo pre --yes")).contains("detached: extra");
-        assertThat(api("GET", "/disks").path("disks"))
+        assertThatThrownBy(() -> runBelay("vm revert undo pre")).hasMessageContaining("(extra)");
+        assertThat(runBelay("vm revert undo pre --yes")).contains("detached: extra");
+        assertThat(callApi("GET", "/disks").path("disks"))
                 .filteredOn(file -> file.path("vm").asText().equals("undo"))
                 .isNotEmpty()
                 .noneMatch(file -> file.path("free").asBoolean());
         assertThat(addExtraDisk()).contains("'extra' is a new disk");
 
-        var holder = readers.path(0).asText();
-        lab.kill(holder);
-        assertThat(belay("vm snapshots undo")).contains("pre", "unavailable", holder);
-        assertThat(api("POST", "/vms/undo/snapshots?as=pre").toString()).contains("already has");
-        await().atMost(Cluster.PATIENCE)
+        var snapshotServer = snapshotServers.path(0).asText();
+        lab.kill(snapshotServer);
+        assertThat(runBelay("vm snapshots undo")).contains("pre", "unavailable", snapshotServer);
+        assertThat(callApi("POST", "/vms/undo/snapshots?as=pre").toString()).contains("already has");
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> belay("vm revert undo --undo").contains("again"));
+                .until(() -> runBelay("vm revert undo --undo").contains("again"));
         start("undo", guest);
-        assertThat(guest.lines()).isEqualTo(2);
+        assertThat(guest.lineCount()).isEqualTo(2);
 
-        lab.start(holder);
+        lab.start(snapshotServer);
         awaitProtected("undo");
-        assertThat(api("GET", "/vms/undo/backups").at("/0/servers")).isEqualTo(readers);
-        belay("vm revert undo pre --yes --wait");
-        cluster.awaitAnswer(guest);
-        assertThat(guest.lines()).isEqualTo(1);
+        assertThat(callApi("GET", "/vms/undo/backups").at("/0/servers")).isEqualTo(snapshotServers);
+        runBelay("vm revert undo pre --yes --wait");
+        cluster.awaitReachable(guest);
+        assertThat(guest.lineCount()).isEqualTo(1);
         awaitProtected("undo");
         stop("undo");
-        belay("vm revert undo --undo");
+        runBelay("vm revert undo --undo");
         start("undo", guest);
-        assertThat(guest.lines()).isEqualTo(2);
+        assertThat(guest.lineCount()).isEqualTo(2);
         awaitProtected("undo");
-        assertThat(Files.mismatch(leg("alpha", "undo"), leg("bravo", "undo"))).isEqualTo(-1);
+        assertThat(Files.mismatch(diskCopy("alpha", "undo"), diskCopy("bravo", "undo"))).isEqualTo(-1);
     }
 
     private String addExtraDisk() {
@@ -237,58 +237,58 @@ class SnapshotTest {
                 .put("name", "extra")
                 .put("kind", "mirrored")
                 .put("sizeMiB", 8);
-        var answer = Api.call(lab, "PUT", "/api/v1/vms/undo", spec.toString());
-        assertThat(answer.status()).as(answer.detail()).isEqualTo(202);
-        return answer.body().path("warnings").toString();
+        var response = RawApi.call(lab, "PUT", "/api/v1/vms/undo", spec.toString());
+        assertThat(response.status()).as(response.errorText()).isEqualTo(202);
+        return response.body().path("warnings").toString();
     }
 
     private void stop(String vm) {
-        belay("vm stop %s --kill --wait", vm);
+        runBelay("vm stop %s --kill --wait", vm);
     }
 
-    private void start(String vm, Guest guest) {
-        api("POST", "/vms/" + vm + "/start");
-        cluster.awaitAnswer(guest);
+    private void start(String vm, GuestClient guest) {
+        callApi("POST", "/vms/" + vm + "/start");
+        cluster.awaitReachable(guest);
     }
 
-    private JsonNode api(String method, String path) {
-        return Api.call(lab, method, "/api/v1" + path, "").body();
+    private JsonNode callApi(String method, String path) {
+        return RawApi.call(lab, method, "/api/v1" + path, "").body();
     }
 
-    private Guest createWithShell(String name) {
-        var guest = cluster.create(name, TestVm.Disk.MIRRORED);
-        belay("vm stop %s --wait", name);
+    private GuestClient createWithShell(String name) {
+        var guest = cluster.createVm(name, TestVm.Disk.MIRRORED);
+        runBelay("vm stop %s --wait", name);
         var spec = (ObjectNode) cluster.vm(name);
-        spec.put("commandLine", spec.path("commandLine").asText() + " belay.shell=" + SHELL);
-        assertThat(Api.call(lab, "PUT", "/api/v1/vms/" + name, spec.toString()).status())
+        spec.put("commandLine", spec.path("commandLine").asText() + " belay.shell=" + SHELL_PORT);
+        assertThat(RawApi.call(lab, "PUT", "/api/v1/vms/" + name, spec.toString()).status())
                 .isEqualTo(202);
-        belay("vm start %s", name);
-        cluster.awaitAnswer(guest);
+        runBelay("vm start %s", name);
+        cluster.awaitReachable(guest);
         return guest;
     }
 
     private Path backUp(Path target) throws IOException {
-        var line =
-                belay("vm backup data --to %s --keep 2 -o json", target)
+        var json =
+                runBelay("vm backup data --to %s --keep 2 -o json", target)
                         .lines()
-                        .filter(one -> one.startsWith("{"))
+                        .filter(line -> line.startsWith("{"))
                         .findFirst()
                         .orElseThrow();
-        return Path.of(new ObjectMapper().readTree(line).path("folder").asText());
+        return Path.of(new ObjectMapper().readTree(json).path("folder").asText());
     }
 
-    private Path leg(String server, String vm) {
-        return lab.disks(server).resolve("legs/%s/data.raw".formatted(vm));
+    private Path diskCopy(String server, String vm) {
+        return lab.disksDirectory(server).resolve("legs/%s/data.raw".formatted(vm));
     }
 
     private void awaitProtected(String name) {
         new DebianServer(lab, name, "").awaitProtected();
     }
 
-    private String belay(String words, Object... values) {
+    private String runBelay(String argsFormat, Object... values) {
         try {
             return Script.run(
-                    ("../../belay " + words.formatted(values) + " --lab " + lab.name()).split(" "));
+                    ("../../belay " + argsFormat.formatted(values) + " --lab " + lab.name()).split(" "));
         } catch (Exception e) {
             throw new IllegalStateException(e);
         }

@@ -21,11 +21,11 @@ import org.junit.jupiter.api.Test;
  */
 class SuitePlanTest {
     private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
-    private static final int SMOKE_SECONDS = 540;
+    private static final int SMOKE_BUDGET_SECONDS = 540;
     private static final String SMOKE = "smoke";
 
     /** Annotations, and the top-level class or the method that has them. */
-    private static final Pattern ANNOTATED =
+    private static final Pattern ANNOTATED_ELEMENT =
             Pattern.compile(
                     "(?ms)^ *(@(?:Tag|Test|ParameterizedTest)\\b.*?)^(?:class| +void) (\\w+)");
 
@@ -35,31 +35,31 @@ class SuitePlanTest {
             Pattern.compile("(?m)^(?:abstract )?class \\w+ extends (\\w+)");
 
     /** What gives a test a lab, a QEMU or a browser. */
-    private static final Pattern NEEDS_A_MACHINE =
+    private static final Pattern HEAVY_FIXTURE =
             Pattern.compile(
-                    "\\b(LabExtension|Lab\\.up|LabCluster\\.up|StandInLabs|new (QemuLab|Machines|Browser))\\b");
+                    "\\b(LabExtension|Lab\\.up|LabCluster\\.start|FakeNodeLabFixture|new (QemuLab|BareMachines|Browser))\\b");
 
     private static final Map<Path, String> SOURCES = new TreeMap<>();
-    private static final List<Tagged> TAGGED = new ArrayList<>();
+    private static final List<TaggedElement> TAGGED_TESTS = new ArrayList<>();
 
     /**
      * @param name that of a class, or Class.method
-     * @param own the tags that it does not inherit from its class
+     * @param ownTags the tags that it does not inherit from its class
      */
-    private record Tagged(String name, List<String> own, List<String> inherited) {
+    private record TaggedElement(String name, List<String> ownTags, List<String> inheritedTags) {
         List<String> topics() {
-            var all = new ArrayList<>(own);
-            all.addAll(inherited);
-            all.removeIf(SMOKE::equals);
-            return all;
+            var tags = new ArrayList<>(ownTags);
+            tags.addAll(inheritedTags);
+            tags.removeIf(SMOKE::equals);
+            return tags;
         }
     }
 
     @BeforeAll
-    static void readTheTests() throws IOException {
+    static void readTestSources() throws IOException {
         for (var module : List.of("actors", "persistence", "cluster-node", "deployment", ".")) {
             try (var files = Files.walk(ROOT.resolve(module).resolve("src/test/java"))) {
-                for (var file : files.filter(it -> it.toString().endsWith("Test.java")).toList()) {
+                for (var file : files.filter(path -> path.toString().endsWith("Test.java")).toList()) {
                     SOURCES.put(file, Files.readString(file));
                 }
             }
@@ -69,38 +69,38 @@ class SuitePlanTest {
     }
 
     private static void readTags(Path file, String source) {
-        var type = file.getFileName().toString().replace(".java", "");
-        List<String> ofClass = List.of();
-        for (var found : ANNOTATED.matcher(source).results().toList()) {
-            var tags = TAG.matcher(found.group(1)).results().map(tag -> tag.group(1)).toList();
-            if (found.group(2).equals(type)) {
-                ofClass = tags;
-                TAGGED.add(new Tagged(type, tags, List.of()));
+        var className = file.getFileName().toString().replace(".java", "");
+        List<String> classTags = List.of();
+        for (var match : ANNOTATED_ELEMENT.matcher(source).results().toList()) {
+            var tags = TAG.matcher(match.group(1)).results().map(tag -> tag.group(1)).toList();
+            if (match.group(2).equals(className)) {
+                classTags = tags;
+                TAGGED_TESTS.add(new TaggedElement(className, tags, List.of()));
             } else if (!tags.isEmpty()) {
-                TAGGED.add(new Tagged(type + "." + found.group(2), tags, ofClass));
+                TAGGED_TESTS.add(new TaggedElement(className + "." + match.group(2), tags, classTags));
             }
         }
     }
 
     @Test
-    void theSmokeSetStaysWithinItsBudget() throws IOException {
+    void smokeSetStaysWithinBudget() throws IOException {
         int seconds = rows("smoke.txt").stream().mapToInt(row -> Integer.parseInt(row[0])).sum();
 
         assertThat(seconds)
                 .as("seconds in src/test/smoke.txt: to add a test, remove another")
-                .isLessThanOrEqualTo(SMOKE_SECONDS);
+                .isLessThanOrEqualTo(SMOKE_BUDGET_SECONDS);
     }
 
     @Test
-    void everySmokeTestIsInTheBudget() throws IOException {
-        assertThat(TAGGED.stream().filter(test -> test.own().contains(SMOKE)).map(Tagged::name))
+    void everySmokeTestIsListed() throws IOException {
+        assertThat(TAGGED_TESTS.stream().filter(test -> test.ownTags().contains(SMOKE)).map(TaggedElement::name))
                 .as("what is tagged smoke has a line in src/test/smoke.txt")
                 .containsExactlyInAnyOrderElementsOf(
                         rows("smoke.txt").stream().map(row -> row[1]).toList());
     }
 
     @Test
-    void aWholeClassInTheSmokeSetHasOnlyThePlannedTests() throws IOException {
+    void listedTestCountMatchesEachSmokeClass() throws IOException {
         for (var row : rows("smoke.txt")) {
             for (var source : SOURCES.entrySet()) {
                 if (source.getKey().endsWith(row[1] + ".java")
@@ -124,7 +124,7 @@ class SuitePlanTest {
     void everyTaggedTestHasExactlyOneTopic() throws IOException {
         var topics = topics();
 
-        assertThat(TAGGED)
+        assertThat(TAGGED_TESTS)
                 .allSatisfy(test ->
                         assertThat(test.topics())
                                 .as("topic of %s, one of src/test/topics.txt", test.name())
@@ -134,14 +134,14 @@ class SuitePlanTest {
 
     @Test
     void everyTopicHasTests() throws IOException {
-        assertThat(TAGGED.stream().flatMap(test -> test.topics().stream())).containsAll(topics());
+        assertThat(TAGGED_TESTS.stream().flatMap(test -> test.topics().stream())).containsAll(topics());
     }
 
     @Test
-    void noClassThatNeedsALabRunsWithoutOne() {
+    void everyClassWithHeavyFixtureHasTopicTag() {
         assertThat(SOURCES)
                 .allSatisfy((file, source) -> {
-                    if (NEEDS_A_MACHINE.matcher(source).find()) {
+                    if (HEAVY_FIXTURE.matcher(source).find()) {
                         assertThat(source.lines().anyMatch(line -> line.startsWith("@Tag(")))
                                 .as("%s has a topic as its tag", file.getFileName())
                                 .isTrue();

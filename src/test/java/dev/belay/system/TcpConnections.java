@@ -30,13 +30,13 @@ final class TcpConnections {
     private TcpConnections() {}
 
     /** For each connection, whether its small messages leave at once. */
-    static List<Boolean> noDelay(long pid) throws IOException, InterruptedException {
+    static List<Boolean> noDelayFlags(long pid) throws IOException, InterruptedException {
         var perl =
                 new ProcessBuilder("perl", "-e", SCRIPT, Long.toString(pid))
                         .redirectErrorStream(true)
                         .start();
-        var said = new String(perl.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        assertThat(perl.waitFor()).as(said).isZero();
-        return said.lines().map("1"::equals).toList();
+        var output = new String(perl.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        assertThat(perl.waitFor()).as(output).isZero();
+        return output.lines().map("1"::equals).toList();
     }
 }

@@ -29,7 +29,7 @@ class TestCommandTest {
     @TempDir Path root;
 
     @BeforeEach
-    void makeACheckout() throws IOException {
+    void createCheckout() throws IOException {
         var tests = root.resolve("src/test");
         Files.createDirectories(tests.resolve("java"));
         Files.createDirectories(root.resolve("actors/src/test/java"));
@@ -44,8 +44,8 @@ class TestCommandTest {
         Files.createSymbolicLink(
                 lint.resolve("java-warnings.sh"),
                 Path.of("../../deployment/lint/java-warnings.sh").toRealPath());
-        Script.standIn(tests, "slowest.sh", "#!/bin/sh\n");
-        Script.standIn(
+        Script.installFake(tests, "slowest.sh", "#!/bin/sh\n");
+        Script.installFake(
                 Files.createDirectories(root.resolve("deployment/setup")),
                 "maven.sh",
                 """
@@ -67,9 +67,9 @@ class TestCommandTest {
                 """);
     }
 
-    private String test(int expectedStatus, String... words) throws IOException {
+    private String runCommand(int expectedStatus, String... args) throws IOException {
         var command = new ArrayList<>(List.of("bash", "-c", LAUNCHER, "belay", root.toString()));
-        command.addAll(List.of(words));
+        command.addAll(List.of(args));
         var process = new ProcessBuilder(command).redirectErrorStream(true).start();
         try (var reader = process.inputReader()) {
             var output = reader.readAllAsString();
@@ -78,14 +78,14 @@ class TestCommandTest {
         }
     }
 
-    private Path fail(String run) throws IOException {
+    private Path injectFailure(String runName) throws IOException {
         var results = Files.createDirectories(root.resolve("target/test-results"));
-        return Files.createFile(results.resolve(run + ".fails"));
+        return Files.createFile(results.resolve(runName + ".fails"));
     }
 
     @Test
-    void theDefaultIsLintTheUnitTestsAndTheSmokeSet() throws IOException {
-        assertThat(test(0))
+    void runsLintAndUnitAndSmokeTestsByDefault() throws IOException {
+        assertThat(runCommand(0))
                 .containsSubsequence(
                         "guest browser\n",
                         "linted",
@@ -97,61 +97,61 @@ class TestCommandTest {
     }
 
     @Test
-    void theSmokeSetRunsAlone() throws IOException {
-        assertThat(test(0, "smoke"))
+    void runsOnlySmokeTestsWhenRequested() throws IOException {
+        assertThat(runCommand(0, "smoke"))
                 .containsSubsequence("guest browser\n", "-Dbelay.tags=smoke\n")
                 .doesNotContain("linted", "static analysis");
     }
 
     @Test
-    void aFailedDefaultRunFails() throws IOException {
-        fail("smoke");
+    void defaultRunFailsWhenSmokeTestsFail() throws IOException {
+        injectFailure("smoke");
 
-        assertThat(test(1)).contains("failed after", "target/test-results/smoke");
+        assertThat(runCommand(1)).contains("failed after", "target/test-results/smoke");
     }
 
     @Test
-    void aFindingOfErrorProneFailsTheRun() throws IOException {
-        fail("analysis");
+    void failsWhenStaticAnalysisFails() throws IOException {
+        injectFailure("analysis");
 
-        assertThat(test(1)).contains("static analysis failed").doesNotContain("tags=smoke");
+        assertThat(runCommand(1)).contains("static analysis failed").doesNotContain("tags=smoke");
     }
 
-    private void warnAbout(String file) throws IOException {
+    private void injectWarning(String file) throws IOException {
         Files.writeString(
                 root.resolve("warnings"),
                 "[WARNING] %s:[7,9] [UnusedVariable] Never read.\n".formatted(root.resolve(file)));
     }
 
     @Test
-    void aWarningInANewFileFailsEveryRunUntilItIsFixed() throws IOException {
-        warnAbout("actors/New.java");
+    void warningInNewFileFailsEveryRunUntilFixed() throws IOException {
+        injectWarning("actors/New.java");
 
-        assertThat(test(1)).contains("New.java:[7,9]").doesNotContain("tags=smoke");
-        assertThat(test(1, "check")).contains("New.java:[7,9]");
-        assertThat(test(1, "check", "-q", "-pl", "actors")).contains("New.java:[7,9]");
+        assertThat(runCommand(1)).contains("New.java:[7,9]").doesNotContain("tags=smoke");
+        assertThat(runCommand(1, "check")).contains("New.java:[7,9]");
+        assertThat(runCommand(1, "check", "-q", "-pl", "actors")).contains("New.java:[7,9]");
         assertThat(root.resolve("target/test-results/analysis.log"))
                 .content()
                 .contains("-pl actors")
                 .doesNotContain(" -q ");
         Files.writeString(root.resolve("warnings"), "");
-        assertThat(test(0, "check")).contains("static analysis passed");
+        assertThat(runCommand(0, "check")).contains("static analysis passed");
     }
 
     @Test
-    void aWarningInAnExemptFilePassesAndIsNotCompiledAgain() throws IOException {
-        warnAbout("actors/Old.java");
+    void exemptFileWithWarningPassesAndIsNotRecompiled() throws IOException {
+        injectWarning("actors/Old.java");
         var log = root.resolve("target/test-results/analysis.log");
 
-        assertThat(test(0, "check")).doesNotContain("Old.java");
+        assertThat(runCommand(0, "check")).doesNotContain("Old.java");
         assertThat(log).content().contains("Old.java");
-        test(0, "check");
+        runCommand(0, "check");
         assertThat(log).content().doesNotContain("Old.java");
     }
 
     @Test
-    void topicsRunInTurnWithThePartsThatTheyNeed() throws IOException {
-        assertThat(test(0, "lockstep", "backup", "-pl", "src/test"))
+    void topicsRunSequentiallyWithTheirPrerequisites() throws IOException {
+        assertThat(runCommand(0, "lockstep", "backup", "-pl", "src/test"))
                 .containsSubsequence(
                         "guest debian programs\n",
                         "-Ponly-tagged -Dbelay.tags=lockstep -pl src/test\n",
@@ -159,86 +159,86 @@ class TestCommandTest {
     }
 
     @Test
-    void onlyTopicsWithLabsNeedRoot() throws IOException {
-        assertThat(test(0, "unit")).doesNotContain("needs root", "parts:");
-        assertThat(test(0, "unit", "lockstep")).contains("needs root", "guest\n");
+    void unitTestsDoNotNeedRootButOtherTopicsDo() throws IOException {
+        assertThat(runCommand(0, "unit")).doesNotContain("needs root", "parts:");
+        assertThat(runCommand(0, "unit", "lockstep")).contains("needs root", "guest\n");
     }
 
     @Test
-    void aNamedTestRunsWhateverItsTopic() throws IOException {
-        assertThat(test(0, "--deep", "-Dtest=SavingTest#once"))
+    void runsNamedTestRegardlessOfTopic() throws IOException {
+        assertThat(runCommand(0, "--deep", "-Dtest=SavingTest#once"))
                 .contains("debian", "-Dbelay.tags=any() -Dtest=SavingTest#once -Dbelay.deep=true");
     }
 
     @Test
-    void aNameThatMatchesNoTestFails() throws IOException {
-        assertThat(test(1, "-Dtest=TypoTest")).contains("no test matches");
+    void failsWhenNameMatchesNoTest() throws IOException {
+        assertThat(runCommand(1, "-Dtest=TypoTest")).contains("no test matches");
     }
 
     @Test
-    void anUnknownTopicIsRefusedBeforeAnythingRuns() throws IOException {
-        assertThat(test(2, "lockstep", "backups"))
+    void rejectsUnknownTopicBeforeRunningAnything() throws IOException {
+        assertThat(runCommand(2, "lockstep", "backups"))
                 .contains("no test topic 'backups'", "unit lockstep backup")
                 .doesNotContain("maven:");
     }
 
     @Test
-    void aMistypedOptionKeepsTheLogsOfTheLastFailure() throws IOException {
-        fail("lockstep");
-        test(1, "lockstep", "--offline");
+    void mistypedOptionKeepsLogsOfLastFailure() throws IOException {
+        injectFailure("lockstep");
+        runCommand(1, "lockstep", "--offline");
 
-        assertThat(test(2, "lockstep", "--depe")).contains("unknown option '--depe'");
+        assertThat(runCommand(2, "lockstep", "--depe")).contains("unknown option '--depe'");
         assertThat(root.resolve("target/test-results/lockstep/maven.log"))
                 .content()
                 .contains("--offline");
     }
 
     @Test
-    void aTopicThatRanNoTestHasNotPassed() throws IOException {
-        assertThat(test(1, "lockstep", "-pl", "deployment")).contains("lockstep   no tests");
-        assertThat(test(0, "lockstep", "backup", "-pl", "deployment"))
+    void topicThatRanNoTestsDoesNotPass() throws IOException {
+        assertThat(runCommand(1, "lockstep", "-pl", "deployment")).contains("lockstep   no tests");
+        assertThat(runCommand(0, "lockstep", "backup", "-pl", "deployment"))
                 .contains("lockstep   no tests", "backup     passed");
     }
 
     @Test
-    void onlyAFailedTopicKeepsItsLogsAndLaterOnesStillRun() throws IOException {
-        fail("lockstep");
+    void continuesAfterFailedTopicAndKeepsOnlyItsLogs() throws IOException {
+        injectFailure("lockstep");
 
-        assertThat(test(1, "--deep")).containsSubsequence("lockstep   FAILED", "backup     passed");
+        assertThat(runCommand(1, "--deep")).containsSubsequence("lockstep   FAILED", "backup     passed");
         assertThat(root.resolve("target/test-results/lockstep/labs/node.log")).exists();
         assertThat(root.resolve("target/test-results/backup/labs")).doesNotExist();
     }
 
     @Test
-    void aDeepRunResumesUntilAFileChanges() throws IOException {
-        var failure = fail("lockstep");
-        test(1, "--deep");
-        Files.delete(failure);
+    void deepRunSkipsPassedTopicsUntilFileChanges() throws IOException {
+        var failureMarker = injectFailure("lockstep");
+        runCommand(1, "--deep");
+        Files.delete(failureMarker);
 
-        assertThat(test(0, "--deep"))
+        assertThat(runCommand(0, "--deep"))
                 .contains("tags=lockstep", "unit       passed earlier", "backup     passed earlier")
                 .doesNotContain("tags=backup");
-        assertThat(test(0, "--deep", "--again")).doesNotContain("earlier");
+        assertThat(runCommand(0, "--deep", "--again")).doesNotContain("earlier");
         Files.writeString(root.resolve("pom.xml"), "changed");
-        assertThat(test(0, "--deep")).doesNotContain("earlier");
+        assertThat(runCommand(0, "--deep")).doesNotContain("earlier");
     }
 
     @Test
-    void aShorterRunUndoesADeepPassOnlyByFailing() throws IOException {
-        test(0, "--deep");
-        test(0, "lockstep");
-        var failure = fail("backup");
-        test(1, "backup");
-        Files.delete(failure);
+    void deepRunRepeatsOnlyTopicsThatLaterFailedNormalRun() throws IOException {
+        runCommand(0, "--deep");
+        runCommand(0, "lockstep");
+        var failureMarker = injectFailure("backup");
+        runCommand(1, "backup");
+        Files.delete(failureMarker);
 
-        assertThat(test(0, "--deep")).contains("lockstep   passed earlier", "tags=backup");
+        assertThat(runCommand(0, "--deep")).contains("lockstep   passed earlier", "tags=backup");
     }
 
     @Test
-    void aShorterRunDoesNotCountForADeepOne() throws IOException {
-        test(0, "backup");
-        test(0, "--deep", "lockstep", "-pl", "actors");
+    void deepRunIgnoresSuccessOfNormalOrPartialRuns() throws IOException {
+        runCommand(0, "backup");
+        runCommand(0, "--deep", "lockstep", "-pl", "actors");
 
-        assertThat(test(0, "--deep")).doesNotContain("earlier");
+        assertThat(runCommand(0, "--deep")).doesNotContain("earlier");
     }
 }

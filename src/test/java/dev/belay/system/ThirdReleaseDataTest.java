@@ -17,50 +17,50 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** What 0.2.0 stored: format 3, and a backup. */
 @Tag("update")
-class ThirdReleaseDataTest extends ReleasedCluster {
-    private static final Stored STORED = new Stored("0.2.0");
-    private static final Instant POWER_IS_BACK = Instant.parse("2026-12-26T16:40:00Z");
+class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
+    private static final Recording RECORDING = new Recording("0.2.0");
+    private static final Instant RESTART_TIME = Instant.parse("2026-12-26T16:40:00Z");
 
-    @TempDir static Path folder;
+    @TempDir static Path directory;
 
     @RegisterExtension
     static final LabExtension LAB = new LabExtension("released3", ThirdReleaseDataTest::options);
 
     ThirdReleaseDataTest() {
-        super(LAB, STORED);
+        super(LAB, RECORDING);
     }
 
     private static LabOptions options(LabOptions options) {
-        return STORED.unpack(options, folder)
-                .withEnvironment(RecordedTime.environment(POWER_IS_BACK, folder));
+        return RECORDING.unpack(options, directory)
+                .withEnvironment(RecordedTime.environment(RESTART_TIME, directory));
     }
 
     @Test
-    void itHasTheSameImagesAndDisks() {
-        awaitThat(() -> assertHolds(get("/api/v1/images"), STORED.json("images.json")));
+    void preservesImagesAndDisks() {
+        awaitThat(() -> assertContainsJson(get("/api/v1/images"), RECORDING.json("images.json")));
         for (var vm : List.of("web", "twin")) {
             awaitThat(() ->
-                    assertThat(filesOf(vm, get("/api/v1/disks")))
+                    assertThat(describeDiskFiles(vm, get("/api/v1/disks")))
                             .hasSize(2)
-                            .isEqualTo(filesOf(vm, STORED.json("files.json"))));
+                            .isEqualTo(describeDiskFiles(vm, RECORDING.json("files.json"))));
         }
     }
 
     @Test
-    void itHasTheSamePlansForBackupsAndDrills() {
-        awaitThat(() -> assertHolds(get("/api/v1/backups"), STORED.json("backups.json")));
-        awaitThat(() -> assertHolds(get("/api/v1/drills"), STORED.json("drills.json")));
+    void preservesBackupAndDrillSchedules() {
+        awaitThat(() -> assertContainsJson(get("/api/v1/backups"), RECORDING.json("backups.json")));
+        awaitThat(() -> assertContainsJson(get("/api/v1/drills"), RECORDING.json("drills.json")));
     }
 
     /** This runs last, as it replaces a VM. */
     @Test
     @Order(Order.DEFAULT + 3)
-    void itsBackupIsRestoredWithAllItsLines() throws IOException {
-        var backups = Files.createDirectory(folder.resolve("backups"));
+    void restoresRecordedBackupWithAllData() throws IOException {
+        var backups = Files.createDirectory(directory.resolve("backups"));
         Script.run("tar", "xJf", "releases/0.2.0/backup.tar.xz", "-C", backups.toString());
         var lab = LAB.lab();
         // The guest in the backup has the address of web.
-        new Cluster(lab).delete("web");
+        new ClusterDriver(lab).deleteVm("web");
 
         Script.run(
                 "../../belay",
@@ -72,7 +72,7 @@ class ThirdReleaseDataTest extends ReleasedCluster {
                 "--lab",
                 lab.name());
 
-        new Cluster(lab).awaitRunning("again");
-        awaitLines("again", Objects.requireNonNull(STORED.disks().get("web")));
+        new ClusterDriver(lab).awaitRunning("again");
+        awaitChecksum("again", Objects.requireNonNull(RECORDING.diskChecksums().get("web")));
     }
 }

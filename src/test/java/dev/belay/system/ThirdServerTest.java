@@ -24,99 +24,99 @@ class ThirdServerTest {
             new LabExtension(
                     "third", 3, 1, options -> options.withSettings("belay.calm.cool-down = 1s"));
 
-    private static Twin twin;
+    private static LockstepVmDriver lockstepVm;
 
     @BeforeAll
-    static void raiseAVm() {
-        twin = Twin.raise(LAB.lab());
+    static void createVm() {
+        lockstepVm = LockstepVmDriver.create(LAB.lab());
     }
 
     @AfterAll
-    static void hangUp() {
-        if (twin != null) {
-            twin.close();
+    static void closeClient() {
+        if (lockstepVm != null) {
+            lockstepVm.close();
         }
     }
 
     @AfterEach
-    void nothingWasNoticedAndAllIsProtectedAgain() {
-        twin.awaitAllIsWell();
+    void restoreHealth() {
+        lockstepVm.restoreHealth();
     }
 
     @Test
-    void bothServersThatItWasOnMayBeLostOneAfterTheOther() {
-        var first = twin.primary();
-        var second = twin.secondary();
-        var third = third();
+    void survivesLossOfBothOriginalServersInSequence() {
+        var primary = lockstepVm.primary();
+        var secondary = lockstepVm.secondary();
+        var spareServer = spareServer();
 
-        twin.goesUnnoticed(() -> LAB.lab().kill(first), second);
-        awaitLockstepOn(second, third);
+        lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().kill(primary), secondary);
+        awaitLockstepOn(secondary, spareServer);
         // Without it no majority would be left: of the three servers two have a vote.
-        LAB.lab().start(first);
-        LAB.lab().awaitReady(first, Cluster.PATIENCE);
-        awaitLockstepOn(second, third);
+        LAB.lab().start(primary);
+        LAB.lab().awaitReady(primary, ClusterDriver.TIMEOUT);
+        awaitLockstepOn(secondary, spareServer);
 
-        twin.goesUnnoticed(() -> LAB.lab().kill(second), third);
+        lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().kill(secondary), spareServer);
     }
 
     @Test
-    void aServerThatHangsIsLeftBehind() {
-        var hung = twin.primary();
-        var survivor = twin.secondary();
-        var third = third();
-        var loser = twin.qemu(hung);
-        try (var gates = new OpenGates(LAB.lab(), Twin.VM)) {
-            twin.goesUnnoticed(() -> LAB.lab().pause(hung), survivor);
-            awaitLockstepOn(survivor, third);
-            LAB.lab().resume(hung);
-            Twin.awaitKilled(loser);
-            gates.check();
+    void replacesHungPrimaryServer() {
+        var hungServer = lockstepVm.primary();
+        var survivor = lockstepVm.secondary();
+        var spareServer = spareServer();
+        var replacedQemu = lockstepVm.qemu(hungServer);
+        try (var filterMonitor = new PacketFilterMonitor(LAB.lab(), LockstepVmDriver.VM)) {
+            lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().pause(hungServer), survivor);
+            awaitLockstepOn(survivor, spareServer);
+            LAB.lab().resume(hungServer);
+            LockstepVmDriver.awaitKilled(replacedQemu);
+            filterMonitor.check();
         }
     }
 
     @Test
-    void aServerWhoseProcessesAllDieIsNotMissed() {
-        var emptied = twin.primary();
-        var survivor = twin.secondary();
-        var third = third();
-        twin.goesUnnoticed(() -> LAB.lab().killProcesses(emptied), survivor);
-        awaitLockstepOn(survivor, third);
+    void replacesPrimaryServerWhoseProcessesAllExit() {
+        var failedServer = lockstepVm.primary();
+        var survivor = lockstepVm.secondary();
+        var spareServer = spareServer();
+        lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().killProcesses(failedServer), survivor);
+        awaitLockstepOn(survivor, spareServer);
     }
 
     @Test
-    void theServerOfTheSecondCopyIsCutOff() {
-        var survivor = twin.primary();
-        var cut = twin.secondary();
-        var third = third();
-        var loser = twin.qemu(cut);
-        twin.goesUnnoticed(() -> LAB.lab().cut(cut, Lab.Direction.BOTH), survivor);
-        awaitLockstepOn(survivor, third);
+    void replacesPartitionedSecondaryServer() {
+        var survivor = lockstepVm.primary();
+        var partitionedServer = lockstepVm.secondary();
+        var spareServer = spareServer();
+        var replacedQemu = lockstepVm.qemu(partitionedServer);
+        lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().cut(partitionedServer, Lab.Direction.BOTH), survivor);
+        awaitLockstepOn(survivor, spareServer);
         // Until then it stands still by itself.
-        LAB.lab().heal(cut);
-        Twin.awaitKilled(loser);
+        LAB.lab().heal(partitionedServer);
+        LockstepVmDriver.awaitKilled(replacedQemu);
     }
 
     @Test
-    void aNodesProcessThatDiesIsLeftBehindWithItsCopy() {
-        var crashed = twin.primary();
-        twin.goesUnnoticed(() -> LAB.lab().crash(crashed), twin.secondary());
+    void secondaryTakesOverWhenPrimaryNodeProcessCrashes() {
+        var primary = lockstepVm.primary();
+        lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().crash(primary), lockstepVm.secondary());
     }
 
     /** The one server that the VM is not on. */
-    private static String third() {
+    private static String spareServer() {
         return LAB.lab().servers().stream()
-                .filter(server -> !server.equals(twin.primary()))
-                .filter(server -> !server.equals(twin.secondary()))
+                .filter(server -> !server.equals(lockstepVm.primary()))
+                .filter(server -> !server.equals(lockstepVm.secondary()))
                 .findFirst()
                 .orElseThrow();
     }
 
     /** Whichever of them is the first by then. */
     private static void awaitLockstepOn(String... servers) {
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() -> {
-                    var vm = twin.view();
+                    var vm = lockstepVm.vmJson();
                     assertThat(vm.path("state").asText()).isEqualTo("Lockstep");
                     assertThat(List.of(vm.path("primary").asText(), vm.path("secondary").asText()))
                             .containsExactlyInAnyOrder(servers);

@@ -22,135 +22,135 @@ class TunnelTest {
     private static final List<Integer> PORTS = List.of(7355, 7356, 7357, 7358);
 
     @RegisterExtension
-    static final LabExtension LAB = new LabExtension("tunnel", TunnelTest::encrypted);
+    static final LabExtension LAB = new LabExtension("tunnel", TunnelTest::withEncryption);
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
-    private static LabOptions encrypted(LabOptions options) {
-        return options.withTunnel(true);
+    private static LabOptions withEncryption(LabOptions options) {
+        return options.withEncryption(true);
     }
 
     @Test
-    void aVmMovesAndNobodyElseReadsOrIsHeard() throws IOException {
-        var stranger = new Eavesdropper(LAB.lab());
-        stranger.listen();
-        var guest = cluster.createWithALine("web");
-        var before = cluster.server("web");
+    void vmFailsOverAndOutsiderCanNeitherReadNorConnect() throws IOException {
+        var eavesdropper = new Eavesdropper(LAB.lab());
+        eavesdropper.startCounting();
+        var guest = cluster.createVmWithOneLine("web");
+        var originalServer = cluster.serverOf("web");
         var epoch = cluster.epoch("web");
 
         for (var port : PORTS) {
-            assertThat(stranger.reaches(before, port)).as("port %d of %s", port, before).isFalse();
+            assertThat(eavesdropper.canConnect(originalServer, port)).as("port %d of %s", port, originalServer).isFalse();
         }
-        cluster.lab().kill(before);
-        cluster.awaitNewer("web", epoch, guest);
+        cluster.lab().kill(originalServer);
+        cluster.awaitNewerEpoch("web", epoch, guest);
 
-        assertThat(cluster.server("web")).isEqualTo(cluster.other(before));
-        assertThat(stranger.encrypted()).as("packets that WireGuard encrypted").isPositive();
-        assertThat(stranger.readable()).as("packets that a stranger could read").isZero();
+        assertThat(cluster.serverOf("web")).isEqualTo(cluster.otherServer(originalServer));
+        assertThat(eavesdropper.encryptedPackets()).as("packets that WireGuard encrypted").isPositive();
+        assertThat(eavesdropper.plaintextPackets()).as("packets that a stranger could read").isZero();
 
-        cluster.lab().start(before);
-        cluster.lab().awaitReady(before, Cluster.PATIENCE);
-        await().atMost(Cluster.PATIENCE)
+        cluster.lab().start(originalServer);
+        cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
+        await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(cluster.vm("web").path("protection").asText())
                                 .isEqualTo("PROTECTED"));
-        assertThat(stranger.readable()).as("packets of a node that boots").isZero();
-        cluster.delete("web");
+        assertThat(eavesdropper.plaintextPackets()).as("packets of a node that boots").isZero();
+        cluster.deleteVm("web");
     }
 
     /** Whoever it says that to hears it by the new one. */
     @Test
-    void aNodeTakesAnotherKeyWhileItsVmRuns() throws IOException {
-        var guest = cluster.createWithALine("mail");
-        var server = cluster.server("mail");
+    void nodeRotatesKeyWhileVmRuns() throws IOException {
+        var guest = cluster.createVmWithOneLine("mail");
+        var server = cluster.serverOf("mail");
         var epoch = cluster.epoch("mail");
-        var key =
-                await().atMost(Cluster.PATIENCE)
-                        .until(() -> key(server), told -> told.length() > "null".length());
-        var stranger = new Eavesdropper(LAB.lab());
-        stranger.listen();
+        var oldKey =
+                await().atMost(ClusterDriver.TIMEOUT)
+                        .until(() -> publicKey(server), key -> key.length() > "null".length());
+        var eavesdropper = new Eavesdropper(LAB.lab());
+        eavesdropper.startCounting();
 
         assertThat(
-                        Api.call(LAB.lab(), "POST", "/api/v1/servers/" + server + "/new-key", "")
+                        RawApi.call(LAB.lab(), "POST", "/api/v1/servers/" + server + "/new-key", "")
                                 .status())
                 .isEqualTo(200);
-        await().atMost(Cluster.PATIENCE)
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .untilAsserted(() -> assertThat(key(server)).hasSameSizeAs(key).isNotEqualTo(key));
+                .untilAsserted(() -> assertThat(publicKey(server)).hasSameSizeAs(oldKey).isNotEqualTo(oldKey));
 
         assertThat(cluster.epoch("mail")).as("its right to run").isEqualTo(epoch);
         assertThat(guest.append("line")).isPresent();
-        assertThat(stranger.readable()).as("packets that a stranger could read").isZero();
-        cluster.delete("mail");
+        assertThat(eavesdropper.plaintextPackets()).as("packets that a stranger could read").isZero();
+        cluster.deleteVm("mail");
     }
 
     /** One command each way, while a VM runs on two servers and somebody talks to it. */
     @Test
-    void aRunningClusterSpeaksReadablyAndEncryptedAgain() {
-        try (var twin = Twin.raise(LAB.lab())) {
-            var before = twin.view().path("epoch").asLong();
+    void encryptionCanBeDisabledAndEnabledWhileVmRuns() {
+        try (var lockstepVm = LockstepVmDriver.create(LAB.lab())) {
+            var epoch = lockstepVm.vmJson().path("epoch").asLong();
 
-            twin.goesUnnoticed(() -> encrypts("DELETE", false), "");
-            twin.goesUnnoticed(() -> encrypts("POST", true), "");
+            lockstepVm.assertUninterruptedWithWrites(() -> setEncryption("DELETE", false), "");
+            lockstepVm.assertUninterruptedWithWrites(() -> setEncryption("POST", true), "");
 
-            assertThat(twin.view().path("epoch").asLong()).as("its right to run").isEqualTo(before);
-            twin.assertFlawless();
+            assertThat(lockstepVm.vmJson().path("epoch").asLong()).as("its right to run").isEqualTo(epoch);
+            lockstepVm.assertNoClientErrors();
         }
-        cluster.delete(Twin.VM);
+        cluster.deleteVm(LockstepVmDriver.VM);
     }
 
     @Test
-    void theTunnelFollowsTheMtuOfTheNic() throws IOException {
+    void tunnelMtuFollowsNicMtu() throws IOException {
         var namespace = "belay-" + LAB.lab().name() + "-witness";
         for (int mtu : List.of(1400, 1500)) {
             Script.run("ip", "-n", namespace, "link", "set", "cl0", "mtu", String.valueOf(mtu));
-            await().atMost(Cluster.PATIENCE)
+            await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(Script.run("ip", "-n", namespace, "link", "show", "belay0"))
                                     .contains("mtu " + (mtu - 80)));
         }
     }
 
-    private static void encrypts(String method, boolean wished) {
+    private static void setEncryption(String httpMethod, boolean enabled) {
         var path = "/api/v1/cluster/encryption";
-        assertThat(Api.call(LAB.lab(), method, path, "").status()).isEqualTo(200);
-        await().atMost(Cluster.PATIENCE)
+        assertThat(RawApi.call(LAB.lab(), httpMethod, path, "").status()).isEqualTo(200);
+        await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->
                         assertThat(LAB.lab().get(path).orElseThrow().path("nodes"))
                                 .hasSize(3)
                                 .allSatisfy(node -> {
                                     assertThat(node.path("encrypted").asBoolean())
-                                            .isEqualTo(wished);
-                                    assertThat(node.path("closed").asBoolean()).isEqualTo(wished);
+                                            .isEqualTo(enabled);
+                                    assertThat(node.path("closed").asBoolean()).isEqualTo(enabled);
                                 }));
     }
 
     /** As systemd-networkd does with what it does not know. */
     @Test
-    void aRoutingRuleThatSomebodyRemovesIsMadeAgain() throws IOException {
+    void restoresDeletedRoutingRule() throws IOException {
         var node = cluster.lab().servers().getFirst();
 
-        assertThat(rules(node, "del", "pref", "7354")).isEmpty();
+        assertThat(ipRule(node, "del", "pref", "7354")).isEmpty();
 
-        await().atMost(Cluster.PATIENCE).until(() -> rules(node, "show").contains("7354:"));
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> ipRule(node, "show").contains("7354:"));
     }
 
-    private static String rules(String node, String... words) throws IOException {
+    private static String ipRule(String node, String... args) throws IOException {
         var command = new ArrayList<>(List.of("ip", "-n", LAB.lab().namespace(node), "-4", "rule"));
-        command.addAll(List.of(words));
+        command.addAll(List.of(args));
         var process = new ProcessBuilder(command).redirectErrorStream(true).start();
         return new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     }
 
-    private static String key(String node) {
+    private static String publicKey(String node) {
         return LAB.lab()
                 .get("/api/v1/cluster/encryption")
                 .orElseThrow()
                 .path("nodes")
                 .valueStream()
-                .filter(told -> told.path("name").asText().equals(node))
-                .map(told -> told.path("key").asText())
+                .filter(entry -> entry.path("name").asText().equals(node))
+                .map(entry -> entry.path("key").asText())
                 .findFirst()
                 .orElseThrow();
     }

@@ -23,18 +23,18 @@ import org.junit.jupiter.api.io.TempDir;
 /** UEFI's own shell reads the media in its CD drive, before and after its server is lost. */
 @Tag("guests")
 class UefiTest {
-    private static final String VM = "/api/v1/vms/modern";
-    private static final String DRIVE = VM + "/cdroms/install";
-    private static final String FIRST = "the first medium";
-    private static final String SECOND = "the other medium";
+    private static final String VM_PATH = "/api/v1/vms/modern";
+    private static final String DRIVE_PATH = VM_PATH + "/cdroms/install";
+    private static final String FIRST_CONTENT = "the first medium";
+    private static final String SECOND_CONTENT = "the other medium";
 
     @RegisterExtension static final LabExtension LAB = new LabExtension("uefi");
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    void itsShellReadsEachMediumAndGoesOnAfterAFailover(@TempDir Path folder) throws Exception {
-        var created =
+    void shellReadsEachIsoAndKeepsRunningAfterFailover(@TempDir Path directory) throws Exception {
+        var createResponse =
                 call(
                         "POST",
                         "/api/v1/vms",
@@ -44,68 +44,68 @@ class UefiTest {
                          "cdroms": [{"name": "install", "image": "%s"}],
                          "nics": [{"bridge": "br0"}]}\
                         """
-                                .formatted(medium(folder, FIRST)));
-        assertThat(created.status()).as(created.detail()).isEqualTo(201);
-        awaitRead(FIRST);
+                                .formatted(writeIso(directory, FIRST_CONTENT)));
+        assertThat(createResponse.status()).as(createResponse.errorText()).isEqualTo(201);
+        awaitIsoContent(FIRST_CONTENT);
 
-        var other = "{\"image\": \"%s\"}".formatted(medium(folder, SECOND));
-        var inserted = call("PUT", DRIVE, other);
-        assertThat(inserted.status()).as(inserted.detail()).isEqualTo(202);
-        awaitRead(SECOND);
+        var secondIsoJson = "{\"image\": \"%s\"}".formatted(writeIso(directory, SECOND_CONTENT));
+        var insertResponse = call("PUT", DRIVE_PATH, secondIsoJson);
+        assertThat(insertResponse.status()).as(insertResponse.errorText()).isEqualTo(202);
+        awaitIsoContent(SECOND_CONTENT);
 
-        assertThat(call("POST", VM + "/protect?level=system", "").status()).isEqualTo(202);
-        await().atMost(Cluster.PATIENCE)
+        assertThat(call("POST", VM_PATH + "/protect?level=system", "").status()).isEqualTo(202);
+        await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> cluster.vm("modern").path("state").asText().equals("Lockstep"));
-        assertThat(call("DELETE", DRIVE, "").detail()).contains("in lockstep");
+        assertThat(call("DELETE", DRIVE_PATH, "").errorText()).contains("in lockstep");
 
         // What the second copy's console says begins with lockstep.
-        var server = cluster.server("modern");
+        var server = cluster.serverOf("modern");
         LAB.lab().kill(server);
-        await().atMost(Cluster.PATIENCE)
-                .until(() -> cluster.server("modern").equals(cluster.other(server)));
-        awaitRead(SECOND);
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> cluster.serverOf("modern").equals(cluster.otherServer(server)));
+        awaitIsoContent(SECOND_CONTENT);
     }
 
-    private static Api.Answer call(String method, String path, String json) {
-        return Api.call(LAB.lab(), method, path, json);
+    private static RawApi.Response call(String method, String path, String json) {
+        return RawApi.call(LAB.lab(), method, path, json);
     }
 
-    private static Path medium(Path folder, String text) throws IOException {
-        return Files.writeString(folder.resolve(text.split(" ")[1] + ".iso"), text.repeat(4096));
+    private static Path writeIso(Path directory, String text) throws IOException {
+        return Files.writeString(directory.resolve(text.split(" ")[1] + ".iso"), text.repeat(4096));
     }
 
     /** The drive is the first of its devices with blocks; the shell shows them as text, too. */
-    private static void awaitRead(String text) {
-        var read = "dblk blk0 0 1\r".getBytes(StandardCharsets.US_ASCII);
+    private static void awaitIsoContent(String text) {
+        var command = "dblk blk0 0 1\r".getBytes(StandardCharsets.US_ASCII);
         try (var client = HttpClient.newHttpClient()) {
             // Kept open meanwhile: the guest reads slowly, and hears nothing from a line that is
             // shut.
-            var line = new AtomicReference<WebSocket>();
-            await().atMost(Cluster.PATIENCE)
+            var socket = new AtomicReference<WebSocket>();
+            await().atMost(ClusterDriver.TIMEOUT)
                     .pollInterval(Duration.ofSeconds(3))
                     .ignoreExceptions()
                     .until(() -> {
-                        if (line.get() == null || line.get().isOutputClosed()) {
-                            line.set(open(client));
+                        if (socket.get() == null || socket.get().isOutputClosed()) {
+                            socket.set(openConsole(client));
                         }
-                        line.get().sendBinary(ByteBuffer.wrap(read), true).get();
-                        return console().contains(text);
+                        socket.get().sendBinary(ByteBuffer.wrap(command), true).get();
+                        return readConsoleLog().contains(text);
                     });
             client.shutdownNow();
         }
     }
 
-    private static WebSocket open(HttpClient client) throws Exception {
-        var address = api().resolve(VM + "/console/stream").toString().replaceFirst("^http", "ws");
+    private static WebSocket openConsole(HttpClient client) throws Exception {
+        var address = api().resolve(VM_PATH + "/console/stream").toString().replaceFirst("^http", "ws");
         return client.newWebSocketBuilder()
                 .buildAsync(URI.create(address), new WebSocket.Listener() {})
                 .get();
     }
 
-    private static String console() throws IOException, InterruptedException {
+    private static String readConsoleLog() throws IOException, InterruptedException {
         try (var client = HttpClient.newHttpClient()) {
             var request =
-                    HttpRequest.newBuilder(api().resolve(VM + "/console?lines=10000")).build();
+                    HttpRequest.newBuilder(api().resolve(VM_PATH + "/console?lines=10000")).build();
             return client.send(request, BodyHandlers.ofString()).body();
         }
     }

@@ -5,12 +5,12 @@ import java.util.function.Predicate;
 
 /** For Awaitility's {@code during}: the same as at the look before. */
 final class Unchanged<T> implements Predicate<T> {
-    private Optional<T> last = Optional.empty();
+    private Optional<T> previous = Optional.empty();
 
     @Override
-    public boolean test(T now) {
-        var same = last.filter(now::equals).isPresent();
-        last = Optional.of(now);
-        return same;
+    public boolean test(T value) {
+        var isUnchanged = previous.filter(value::equals).isPresent();
+        previous = Optional.of(value);
+        return isUnchanged;
     }
 }

@@ -24,74 +24,74 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("update")
 class UpdateTest {
-    @TempDir static Path folder;
+    @TempDir static Path directory;
 
     @RegisterExtension
-    static final LabExtension LAB = new LabExtension("updates", UpdateTest::installed);
+    static final LabExtension LAB = new LabExtension("updates", UpdateTest::withInstallations);
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
-    private static LabOptions installed(LabOptions options) {
+    private static LabOptions withInstallations(LabOptions options) {
         try {
             Script.run(
                     "env",
                     "JAVA_HOME=" + System.getProperty("java.home"),
                     "resources/installations.sh",
-                    folder.toString(),
+                    directory.toString(),
                     "alpha",
                     "bravo",
                     "witness");
         } catch (IOException e) {
             throw new IllegalStateException(e);
         }
-        return options.withProgram(List.of(folder.resolve("node").toString()))
+        return options.withNodeCommand(List.of(directory.resolve("node").toString()))
                 .withSettings("belay.calm.cool-down = 1s");
     }
 
     @Test
-    void noGuestRebootsAndNoConnectionBreaksOnTheWayThereAndBack() throws IOException {
+    void updateAndRollbackCauseNoRebootOrBrokenConnection() throws IOException {
         cluster.finishUpdate(); // to the newest version of the last release
-        var guests = new LinkedHashMap<String, Guest>();
-        var boots = new LinkedHashMap<String, Optional<String>>();
+        var guests = new LinkedHashMap<String, GuestClient>();
+        var bootIds = new LinkedHashMap<String, Optional<String>>();
         var clients = new LinkedHashMap<String, SteadyClient>();
         for (var level : List.of("restart", "component", "system")) {
             var vm =
                     TestVm.of(level)
                             .withLevel(level)
                             .withDisk(TestVm.Disk.MIRRORED)
-                            .withAwait(Cluster.PATIENCE);
-            var address = LAB.lab().vm(vm).address();
-            guests.put(level, new Guest(address, (int) Cluster.PATIENCE.toMillis()));
+                            .withBootTimeout(ClusterDriver.TIMEOUT);
+            var address = LAB.lab().createVm(vm).address();
+            guests.put(level, new GuestClient(address, (int) ClusterDriver.TIMEOUT.toMillis()));
             clients.put(level, new SteadyClient(address));
         }
-        LAB.lab().awaitLockstep("system", Cluster.PATIENCE);
-        guests.forEach((level, guest) -> boots.put(level, guest.bootId()));
+        LAB.lab().awaitLockstep("system", ClusterDriver.TIMEOUT);
+        guests.forEach((level, guest) -> bootIds.put(level, guest.bootId()));
 
-        var told = new ArrayList<String>();
-        for (var words : List.of(List.<String>of(), List.of("--back"))) {
+        var outputs = new ArrayList<String>();
+        for (var args : List.of(List.<String>of(), List.of("--back"))) {
             for (var node : LAB.lab().nodes()) {
-                clients.values().forEach(SteadyClient::forget);
-                told.add(update(node, words));
-                tellWaits(node, words, clients);
+                clients.values().forEach(SteadyClient::resetLongestWait);
+                outputs.add(updateNode(node, args));
+                printLongestWaits(node, args, clients);
             }
         }
 
-        assertThat(told.get(0)).contains("alpha restarted with 0.4.0", "1 of 3 nodes");
-        assertThat(told.get(2)).contains("All nodes have 0.4.0", "final in ten minutes");
-        assertThat(told.get(5)).contains("witness restarted with 0.3.0");
-        assertThat(String.join("", told)).contains("system is back in sync");
+        assertThat(outputs.get(0)).contains("alpha restarted with 0.4.0", "1 of 3 nodes");
+        assertThat(outputs.get(2)).contains("All nodes have 0.4.0", "final in ten minutes");
+        assertThat(outputs.get(5)).contains("witness restarted with 0.3.0");
+        assertThat(String.join("", outputs)).contains("system is back in sync");
         guests.forEach((level, guest) ->
-                assertThat(guest.bootId()).as("boot of %s", level).isEqualTo(boots.get(level)));
+                assertThat(guest.bootId()).as("boot of %s", level).isEqualTo(bootIds.get(level)));
         clients.forEach((level, client) ->
-                assertThat(client.seen())
+                assertThat(client.stats())
                         .as("what the client of %s saw", level)
-                        .matches(SteadyClient.Seen::isFlawless));
+                        .matches(SteadyClient.Stats::isErrorFree));
         clients.values().forEach(SteadyClient::close);
     }
 
     /** As its operator does it, logged in there. */
-    private String update(String node, List<String> words) throws IOException {
-        var machine = LAB.lab().config(node).getParent();
+    private String updateNode(String node, List<String> args) throws IOException {
+        var nodeDirectory = LAB.lab().config(node).getParent();
         var command =
                 new ArrayList<>(
                         List.of(
@@ -100,20 +100,20 @@ class UpdateTest {
                                 "exec",
                                 LAB.lab().namespace(node),
                                 "env",
-                                "PATH=" + machine + ":" + System.getenv("PATH"),
-                                folder.resolve(node).resolve("belay").toString(),
+                                "PATH=" + nodeDirectory + ":" + System.getenv("PATH"),
+                                directory.resolve(node).resolve("belay").toString(),
                                 "update",
                                 "--api",
                                 LAB.lab().api(node).toString()));
-        command.addAll(words);
+        command.addAll(args);
         return Script.run(command.toArray(String[]::new));
     }
 
-    private void tellWaits(String node, List<String> words, Map<String, SteadyClient> clients) {
+    private void printLongestWaits(String node, List<String> args, Map<String, SteadyClient> clients) {
         clients.forEach((level, client) ->
                 System.out.printf(
                         "longest wait at level %s while %s was updated %s: %d ms%n",
-                        level, node, words, client.seenSoon().longest().toMillis()));
+                        level, node, args, client.awaitSettledStats().longestWait().toMillis()));
         assertThat(cluster.lab().status().isReady()).isTrue();
     }
 }

@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import dev.belay.lab.PartFault;
+import dev.belay.lab.ComponentFault;
 import dev.belay.lab.SteadyClient;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
@@ -26,98 +26,98 @@ class UplinkLossTest {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /** Waits of a busy machine are in it. */
-    private static final Duration SHORT = Duration.ofSeconds(10);
+    private static final Duration MAX_STALL = Duration.ofSeconds(10);
 
     @RegisterExtension
     static final LabExtension LAB =
             new LabExtension("uplink", Map.of("BELAY_TRUST_UPLINK_AFTER", "3s"));
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @AfterEach
-    void plugInAll() {
-        cluster.lab().servers().forEach(server -> carrier(server, true));
+    void restoreUplinks() {
+        cluster.lab().servers().forEach(server -> setCarrier(server, true));
     }
 
     @Test
-    void aClientsConnectionGoesOnWithoutTheCableAndWithItAgain() {
-        var guest = cluster.create(VM, TestVm.Disk.SHARED);
-        cluster.awaitAnswer(guest);
-        var boot = guest.bootId();
-        var server = cluster.server(VM);
+    void connectionSurvivesUplinkLossAndRecovery() {
+        var guest = cluster.createVm(VM, TestVm.Disk.SHARED);
+        cluster.awaitReachable(guest);
+        var bootId = guest.bootId();
+        var server = cluster.serverOf(VM);
         try (var client = new SteadyClient(guest.address())) {
-            awaitMore(client);
-            client.forget();
-            carrier(server, false);
+            awaitMoreReplies(client);
+            client.resetLongestWait();
+            setCarrier(server, false);
             await("a detour")
-                    .atMost(Cluster.PATIENCE)
+                    .atMost(ClusterDriver.TIMEOUT)
                     .until(() -> !links(server, "type", "vxlan").isEmpty());
-            awaitMore(client);
-            assertThat(client.seen().longest()).isLessThan(SHORT);
+            awaitMoreReplies(client);
+            assertThat(client.stats().longestWait()).isLessThan(MAX_STALL);
 
-            carrier(server, true);
-            await().atMost(Cluster.PATIENCE)
+            setCarrier(server, true);
+            await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(cluster.lab().servers())
-                                    .allMatch(each -> links(each, "type", "vxlan").isEmpty()));
-            awaitMore(client);
-            assertThat(client.seen().isFlawless()).as("%s", client.seen()).isTrue();
+                                    .allMatch(name -> links(name, "type", "vxlan").isEmpty()));
+            awaitMoreReplies(client);
+            assertThat(client.stats().isErrorFree()).as("%s", client.stats()).isTrue();
         }
-        assertThat(guest.bootId()).isEqualTo(boot);
-        cluster.delete(VM);
+        assertThat(guest.bootId()).isEqualTo(bootId);
+        cluster.deleteVm(VM);
     }
 
     @Test
-    void aSilentUplinkIsBypassedToo() {
-        var guest = cluster.create(VM, TestVm.Disk.SHARED);
-        var server = cluster.server(VM);
-        try (var client = new Chatter(guest.address(), 7)) {
-            client.awaitMore(10);
-            cluster.lab().fail(server, PartFault.UPLINK_SILENT);
-            client.awaitMore(10);
+    void bypassesUplinkThatSilentlyDropsPackets() {
+        var guest = cluster.createVm(VM, TestVm.Disk.SHARED);
+        var server = cluster.serverOf(VM);
+        try (var client = new ContinuousClient(guest.address(), 7)) {
+            client.awaitMoreReplies(10);
+            cluster.lab().fail(server, ComponentFault.UPLINK_SILENT);
+            client.awaitMoreReplies(10);
         } finally {
             cluster.repair(server);
         }
-        cluster.delete(VM);
+        cluster.deleteVm(VM);
     }
 
     /** What the guest says is still compared, and the other copy is heard where it is. */
     @Test
-    void oneInLockstepGoesOnWhereThereIsACable() {
-        try (var twin = Twin.raise(LAB.lab())) {
-            var first = twin.primary();
-            twin.goesUnnoticed(() -> carrier(first, false), cluster.other(first));
+    void lockstepVmSwitchesToServerWithWorkingUplink() {
+        try (var lockstepVm = LockstepVmDriver.create(LAB.lab())) {
+            var primary = lockstepVm.primary();
+            lockstepVm.assertUninterruptedWithWrites(() -> setCarrier(primary, false), cluster.otherServer(primary));
         }
         // Its API is on that side, too.
-        plugInAll();
-        cluster.delete(Twin.VM);
+        restoreUplinks();
+        cluster.deleteVm(LockstepVmDriver.VM);
     }
 
-    private static void awaitMore(SteadyClient client) {
-        var before = client.seen().replies();
-        await().atMost(Cluster.PATIENCE)
-                .until(() -> client.seen().replies() > before + 50 || !client.seen().isFlawless());
-        assertThat(client.seen().isFlawless()).as("%s", client.seen()).isTrue();
+    private static void awaitMoreReplies(SteadyClient client) {
+        var repliesBefore = client.stats().replies();
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> client.stats().replies() > repliesBefore + 50 || !client.stats().isErrorFree());
+        assertThat(client.stats().isErrorFree()).as("%s", client.stats()).isTrue();
     }
 
     /** Switches this machine's end of the server's cable to the clients. */
-    private void carrier(String server, boolean there) {
-        var end = links(server, "dev", "up0").path(0).path("link_index").asInt();
-        for (var link : json("ip", "-j", "link")) {
-            if (link.path("ifindex").asInt() == end) {
+    private void setCarrier(String server, boolean isUp) {
+        var peerIndex = links(server, "dev", "up0").path(0).path("link_index").asInt();
+        for (var link : runForJson("ip", "-j", "link")) {
+            if (link.path("ifindex").asInt() == peerIndex) {
                 run(
                         "ip",
                         "link",
                         "set",
                         "dev",
                         link.path("ifname").asText(),
-                        there ? "up" : "down");
+                        isUp ? "up" : "down");
             }
         }
     }
 
-    private JsonNode links(String server, String... which) {
-        return json(
+    private JsonNode links(String server, String... filter) {
+        return runForJson(
                 Stream.concat(
                                 Stream.of(
                                         "ip",
@@ -126,11 +126,11 @@ class UplinkLossTest {
                                         "-j",
                                         "link",
                                         "show"),
-                                Stream.of(which))
+                                Stream.of(filter))
                         .toArray(String[]::new));
     }
 
-    private static JsonNode json(String... command) {
+    private static JsonNode runForJson(String... command) {
         var text = run(command);
         try {
             return JSON.readTree(text.isBlank() ? "[]" : text);

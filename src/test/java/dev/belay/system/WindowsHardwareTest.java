@@ -28,19 +28,19 @@ class WindowsHardwareTest {
 
     private static final String VM = "win";
 
-    private final Cluster cluster = new Cluster(LAB.lab());
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
     private final List<String> secrets = new ArrayList<>();
 
     @SuppressWarnings("NullAway.Init") // The test creates it first.
-    private Guest guest;
+    private GuestClient guest;
 
     @Test
-    void sealedSecretsSurviveAFailoverAtEachLevelAMigrationAndARestore(@TempDir Path backups)
+    void sealedSecretsSurviveFailoversMigrationAndRestore(@TempDir Path backups)
             throws IOException {
-        create();
-        var before = cluster.vm(VM);
+        createVm();
+        var originalVm = cluster.vm(VM);
         assertThat(guest.shell("cat /sys/class/dmi/id/product_uuid"))
-                .isEqualTo(before.path("uuid").asText());
+                .isEqualTo(originalVm.path("uuid").asText());
         assertThat(guest.shell("grep -m1 flags /proc/cpuinfo"))
                 .contains("sse4_2", "popcnt", "avx2");
         assertThat(guest.shell("cat /sys/bus/virtio/devices/*/device")).contains("0x0004");
@@ -49,56 +49,56 @@ class WindowsHardwareTest {
                                 - Instant.now().getEpochSecond())
                 .as("the hardware clock's offset in Asia/Tokyo")
                 .isBetween(9 * 3600L - 600, 9 * 3600L + 600);
-        assertThat(generationId()).isEqualTo(before.path("generationId").asText());
+        assertThat(generationId()).isEqualTo(originalVm.path("generationId").asText());
 
         for (var level : List.of("restart", "component", "system")) {
-            vm("protect win --wait --level " + level);
+            runVmCommand("protect win --wait --level " + level);
             awaitProtected();
-            var boot = guest.bootId();
+            var bootId = guest.bootId();
             tpm().seal();
             cutPower();
-            assertThat(guest.bootId().equals(boot))
+            assertThat(guest.bootId().equals(bootId))
                     .as("same boot at level %s", level)
                     .isEqualTo(level.equals("system"));
-            tpm().assertUnsealed();
+            tpm().assertSecretsReadable();
         }
 
         tpm().seal();
-        awaitSaved();
-        assertThat(vm("verify win --no-repair")).contains("'tpm-state'");
-        vm("protect win --wait --level component");
+        awaitTpmStateSaved();
+        assertThat(runVmCommand("verify win --no-repair")).contains("'tpm-state'");
+        runVmCommand("protect win --wait --level component");
         awaitProtected();
-        vm("move win --wait " + cluster.other(cluster.server(VM)));
-        tpm().assertUnsealed();
+        runVmCommand("move win --wait " + cluster.otherServer(cluster.serverOf(VM)));
+        tpm().assertSecretsReadable();
         awaitProtected();
-        assertThat(generationId()).isEqualTo(before.path("generationId").asText());
+        assertThat(generationId()).isEqualTo(originalVm.path("generationId").asText());
 
-        var first = vm("backup win --to " + backups);
-        assertThat(first).contains("VssOption");
-        assertThat(vm("backup win --to " + Files.createDirectory(backups.resolve("next"))))
+        var backupOutput = runVmCommand("backup win --to " + backups);
+        assertThat(backupOutput).contains("VssOption");
+        assertThat(runVmCommand("backup win --to " + Files.createDirectory(backups.resolve("next"))))
                 .doesNotContain("VssOption");
-        var backup = Pattern.compile(backups + "/win-[-\\d]+").matcher(first);
-        assertThat(backup.find()).isTrue();
-        vm("restore --replace --wait " + backup.group());
-        cluster.awaitAnswer(guest);
-        tpm().assertUnsealed();
-        var after = cluster.vm(VM);
-        assertThat(after.path("uuid")).isEqualTo(before.path("uuid"));
+        var backupPathMatcher = Pattern.compile(backups + "/win-[-\\d]+").matcher(backupOutput);
+        assertThat(backupPathMatcher.find()).isTrue();
+        runVmCommand("restore --replace --wait " + backupPathMatcher.group());
+        cluster.awaitReachable(guest);
+        tpm().assertSecretsReadable();
+        var restoredVm = cluster.vm(VM);
+        assertThat(restoredVm.path("uuid")).isEqualTo(originalVm.path("uuid"));
         assertThat(generationId())
-                .isEqualTo(after.path("generationId").asText())
-                .isNotEqualTo(before.path("generationId").asText());
+                .isEqualTo(restoredVm.path("generationId").asText())
+                .isNotEqualTo(originalVm.path("generationId").asText());
 
         // Without its TPM the guest can neither migrate nor unseal, so it is restarted.
         tpm().seal();
-        awaitSaved();
+        awaitTpmStateSaved();
         long epoch = cluster.epoch(VM);
-        emulator().destroyForcibly();
-        cluster.awaitNewer(VM, epoch, guest);
-        tpm().assertUnsealed();
+        tpmEmulator().destroyForcibly();
+        cluster.awaitNewerEpoch(VM, epoch, guest);
+        tpm().assertSecretsReadable();
     }
 
-    private void create() throws IOException {
-        await().atMost(Cluster.PATIENCE)
+    private void createVm() throws IOException {
+        await().atMost(ClusterDriver.TIMEOUT)
                 .until(() ->
                         LAB.lab().servers().stream()
                                 .allMatch(name ->
@@ -114,18 +114,18 @@ class WindowsHardwareTest {
                                         """);
         spec.put("kernel", System.getenv("BELAY_GUEST_KERNEL"))
                 .put("initrd", System.getenv("BELAY_GUEST_INITRD"));
-        var line = TestVm.KERNEL_OPTIONS + " belay.shell=10 belay.ip=%s/24";
+        var commandLine = TestVm.KERNEL_OPTIONS + " belay.shell=10 belay.ip=%s/24";
         guest =
-                new Guest(
+                new GuestClient(
                         LAB.lab()
-                                .vm(VM, address -> spec.put("commandLine", line.formatted(address)))
+                                .createVm(VM, address -> spec.put("commandLine", commandLine.formatted(address)))
                                 .address());
-        cluster.awaitAnswer(guest);
+        cluster.awaitReachable(guest);
     }
 
-    private static String vm(String words) throws IOException {
+    private static String runVmCommand(String args) throws IOException {
         return Script.run(
-                "../../belay vm %s --lab %s".formatted(words, LAB.lab().name()).split(" "));
+                "../../belay vm %s --lab %s".formatted(args, LAB.lab().name()).split(" "));
     }
 
     private void awaitProtected() {
@@ -133,12 +133,12 @@ class WindowsHardwareTest {
     }
 
     private void cutPower() {
-        awaitSaved();
-        var server = cluster.server(VM);
+        awaitTpmStateSaved();
+        var server = cluster.serverOf(VM);
         LAB.lab().kill(server);
-        await().atMost(Cluster.PATIENCE)
-                .until(() -> cluster.server(VM).equals(cluster.other(server)));
-        cluster.awaitAnswer(guest);
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> cluster.serverOf(VM).equals(cluster.otherServer(server)));
+        cluster.awaitReachable(guest);
         LAB.lab().start(server);
         awaitProtected();
     }
@@ -146,10 +146,10 @@ class WindowsHardwareTest {
     /**
      * The TPM answers a moment before its state is replicated. The secret is stored in the clear.
      */
-    private void awaitSaved() {
+    private void awaitTpmStateSaved() {
         for (var server : LAB.lab().servers()) {
-            var file = LAB.lab().disks(server).resolve("legs/win/tpm-state.raw");
-            await().atMost(Cluster.PATIENCE)
+            var file = LAB.lab().disksDirectory(server).resolve("legs/win/tpm-state.raw");
+            await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
                     .until(() ->
                             Files.readString(file, StandardCharsets.ISO_8859_1)
@@ -159,8 +159,8 @@ class WindowsHardwareTest {
         }
     }
 
-    private ProcessHandle emulator() {
-        return LAB.lab().processIds(cluster.server(VM)).stream()
+    private ProcessHandle tpmEmulator() {
+        return LAB.lab().processIds(cluster.serverOf(VM)).stream()
                 .flatMap(pid -> ProcessHandle.of(pid).stream())
                 .filter(process ->
                         process.info()
@@ -173,11 +173,11 @@ class WindowsHardwareTest {
 
     private String generationId() throws IOException {
         var qemu = LAB.lab().runningQemus(VM).getFirst();
-        var line =
+        var commandLine =
                 Files.readString(
                         Path.of("/proc/" + qemu.pid() + "/cmdline"), StandardCharsets.ISO_8859_1);
         assertThat(guest.shell("ls /sys/bus/acpi/devices")).contains("QEMUVGID");
-        return line.replaceFirst("(?s).*vmgenid,guid=(.{36}).*", "$1");
+        return commandLine.replaceFirst("(?s).*vmgenid,guid=(.{36}).*", "$1");
     }
 
     private GuestTpm tpm() {

@@ -85,7 +85,7 @@ class WireNamesTest {
 
     @Test
     void everyStoredEventHasATime() {
-        assertThat(kryo.events()).isNotEmpty().allMatch(JournalEvent.class::isAssignableFrom);
+        assertThat(kryo.eventTypes()).isNotEmpty().allMatch(JournalEvent.class::isAssignableFrom);
     }
 
     private static Stream<String> missing(String sign, List<String> expected, List<String> actual) {
@@ -113,7 +113,7 @@ class WireNamesTest {
             }
         }
         var api = mappers.getFirst();
-        for (var event : kryo.events()) {
+        for (var event : kryo.eventTypes()) {
             api.add("event", event);
         }
         for (var mapper : mappers) {
@@ -134,7 +134,7 @@ class WireNamesTest {
 
     private void addTypeNames() {
         var inputs = INPUTS.stream().flatMap(JsonNames::implementations).distinct();
-        for (var type : Stream.concat(kryo.events().stream(), inputs).toList()) {
+        for (var type : Stream.concat(kryo.eventTypes().stream(), inputs).toList()) {
             var label = kryo.labels().getOrDefault(type, "local");
             lines.add("type " + label + " " + WireNames.of(type));
             explain("type", type, label);

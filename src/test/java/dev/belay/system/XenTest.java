@@ -31,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("xen")
 @Timeout(value = 60, unit = TimeUnit.MINUTES)
 class XenTest {
-    private static final Duration PATIENCE = Duration.ofMinutes(10);
+    private static final Duration TIMEOUT = Duration.ofMinutes(10);
     private static final List<String> NODES = List.of("witness", "alpha", "bravo");
     private static final List<String> SERVERS = NODES.subList(1, 3);
 
@@ -80,7 +80,7 @@ class XenTest {
             }
             """;
 
-    private static final String DOMAIN =
+    private static final String DOMAIN_XML =
             """
             <domain type='xen'><name>web</name><memory unit='MiB'>200</memory>
               <os><type>linux</type><kernel>%1$s/vmlinux</kernel><initrd>%1$s/guest.initrd</initrd>
@@ -92,16 +92,16 @@ class XenTest {
             </domain>
             """;
 
-    private final Map<String, Process> nodes = new HashMap<>();
-    private final Guest guest = new Guest("10.97.1.7");
+    private final Map<String, Process> nodeProcesses = new HashMap<>();
+    private final GuestClient guest = new GuestClient("10.97.1.7");
 
-    @TempDir private Path shared;
+    @TempDir private Path sharedDirectory;
 
     @AfterEach
     void powerOff() {
-        nodes.values().forEach(node -> node.destroyForcibly().onExit().join());
+        nodeProcesses.values().forEach(node -> node.destroyForcibly().onExit().join());
         Tool.run(
-                PATIENCE,
+                TIMEOUT,
                 List.of(
                         "bash",
                         "-c",
@@ -109,10 +109,10 @@ class XenTest {
     }
 
     @Test
-    void anAdoptedGuestRestartsElsewhereAndNeverRunsTwice() throws IOException {
+    void guestFailsOverAndNeverRunsOnBothHosts() throws IOException {
         powerOff();
         powerOn();
-        await().atMost(PATIENCE)
+        await().atMost(TIMEOUT)
                 .pollInterval(Duration.ofSeconds(2))
                 .ignoreExceptions()
                 .until(() ->
@@ -124,35 +124,35 @@ class XenTest {
                                                 .equals("up")));
         Script.run("../../belay", "vm", "adopt", "web", "--api", "http://10.97.0.2:7350");
         Script.run("../../belay", "vm", "start", "web", "--api", "http://10.97.0.1:7350");
-        awaitVm("protection", "PROTECTED");
-        var first = get("witness", "vms/web").path("primary").asText();
-        var second = SERVERS.get(1 - SERVERS.indexOf(first));
-        var boot = awaitBoot();
+        awaitVmField("protection", "PROTECTED");
+        var firstServer = get("witness", "vms/web").path("primary").asText();
+        var secondServer = SERVERS.get(1 - SERVERS.indexOf(firstServer));
+        var bootId = awaitBoot();
         assertThat(guest.append("first")).contains(1L);
 
         // Clients and storage still reach the isolated host.
-        Script.run("ip", "link", "set", "xen" + first + "0", "nomaster");
+        Script.run("ip", "link", "set", "xen" + firstServer + "0", "nomaster");
         assertThat(guest.append("while isolated")).contains(2L);
-        awaitVm("primary", second);
-        assertThat(awaitBoot()).as("the first answer once the VM is reassigned").isNotEqualTo(boot);
+        awaitVmField("primary", secondServer);
+        assertThat(awaitBoot()).as("the first answer once the VM is reassigned").isNotEqualTo(bootId);
         assertThat(guest.append("second")).contains(3L);
 
-        Script.run("ip", "link", "set", "xen" + first + "0", "master", "xen0");
-        awaitVm("protection", "PROTECTED");
-        Objects.requireNonNull(nodes.get(second)).destroyForcibly();
-        awaitVm("primary", first);
+        Script.run("ip", "link", "set", "xen" + firstServer + "0", "master", "xen0");
+        awaitVmField("protection", "PROTECTED");
+        Objects.requireNonNull(nodeProcesses.get(secondServer)).destroyForcibly();
+        awaitVmField("primary", firstServer);
         awaitBoot();
         assertThat(guest.append("third")).contains(4L);
     }
 
     private String awaitBoot() {
-        return await().atMost(PATIENCE)
-                .until(guest.impatient()::bootId, Optional::isPresent)
+        return await().atMost(TIMEOUT)
+                .until(guest.withShortTimeout()::bootId, Optional::isPresent)
                 .orElseThrow();
     }
 
-    private static void awaitVm(String field, String value) {
-        await().atMost(PATIENCE)
+    private static void awaitVmField(String field, String value) {
+        await().atMost(TIMEOUT)
                 .pollInterval(Duration.ofMillis(500))
                 .ignoreExceptions()
                 .untilAsserted(() -> {
@@ -162,7 +162,7 @@ class XenTest {
     }
 
     private static JsonNode get(String node, String path) {
-        return Api.call(
+        return RawApi.call(
                         URI.create("http://10.97.0." + (NODES.indexOf(node) + 1) + ":7350"),
                         "GET",
                         "/api/v1/" + path,
@@ -171,9 +171,9 @@ class XenTest {
     }
 
     private void powerOn() throws IOException {
-        Files.write(shared.resolve("web.raw"), new byte[16 << 20]);
+        Files.write(sharedDirectory.resolve("web.raw"), new byte[16 << 20]);
         Files.writeString(
-                shared.resolve("web.xml"), DOMAIN.formatted(System.getenv("BELAY_XEN"), shared));
+                sharedDirectory.resolve("web.xml"), DOMAIN_XML.formatted(System.getenv("BELAY_XEN"), sharedDirectory));
         Script.run(
                 "sh",
                 "-ec",
@@ -185,21 +185,21 @@ class XenTest {
                 done
                 """);
         for (var node : NODES) {
-            nodes.put(node, start(node, NODES.indexOf(node) + 1));
+            nodeProcesses.put(node, start(node, NODES.indexOf(node) + 1));
         }
     }
 
-    private Process start(String node, int number) throws IOException {
+    private Process start(String node, int lastOctet) throws IOException {
         boolean isServer = SERVERS.contains(node);
         var config =
                 Files.writeString(
-                        shared.resolve(node + ".conf"),
-                        CONFIG.formatted(node, isServer ? "/var/lib/belay" : shared, number));
-        var program =
-                LabOptions.realNode().stream()
-                        .map(Tool::word)
+                        sharedDirectory.resolve(node + ".conf"),
+                        CONFIG.formatted(node, isServer ? "/var/lib/belay" : sharedDirectory, lastOctet));
+        var nodeCommand =
+                LabOptions.defaultNodeCommand().stream()
+                        .map(Tool::shellQuote)
                         .collect(Collectors.joining(" ", "", " " + config));
-        var dom0 =
+        var dom0Script =
                 """
                 ip address add 10.97.0.%d/24 dev eth0; ip link set eth0 up
                 ip link add br0 up type bridge; ip link set eth1 up master br0
@@ -211,16 +211,16 @@ class XenTest {
                 export _JAVA_OPTIONS='-Xms160m -Xmn64m'
                 while :; do chrt --batch 0 %s; done
                 """
-                        .formatted(number, node, shared, program);
+                        .formatted(lastOctet, node, sharedDirectory, nodeCommand);
         var builder =
                 isServer
                         ? new ProcessBuilder(
-                                "resources/xen-host.sh", shared.toString(), "sh", "-c", dom0)
-                        : new ProcessBuilder("sh", "-c", "exec " + program);
+                                "resources/xen-host.sh", sharedDirectory.toString(), "sh", "-c", dom0Script)
+                        : new ProcessBuilder("sh", "-c", "exec " + nodeCommand);
         builder.environment()
                 .putAll(Map.of("TAPS", "xen%1$s0 xen%1$s1".formatted(node), "CLASSPATH", ""));
         return builder.redirectErrorStream(true)
-                .redirectOutput(shared.resolve(node + ".log").toFile())
+                .redirectOutput(sharedDirectory.resolve(node + ".log").toFile())
                 .start();
     }
 }

@@ -6,10 +6,10 @@ import dev.belay.lab.LabException;
 import dev.belay.model.KernelBoot;
 import dev.belay.os.Directories;
 import dev.belay.os.Tool;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpListener;
-import dev.belay.qemu.qmp.QmpTap;
+import dev.belay.qemu.qmp.QmpRecorder;
 import dev.belay.qemu.replica.QemuCommand;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -24,23 +24,23 @@ import java.util.Optional;
  * disk is a local file, and is replicated only in lockstep.
  */
 final class BareColo implements AutoCloseable, QmpListener {
-    static final String ADDRESS = "10.215.0.2";
+    static final String GUEST_ADDRESS = "10.215.0.2";
     private static final String BRIDGE = "colo-br";
-    private static final String HOST = "10.215.0.1";
+    private static final String HOST_ADDRESS = "10.215.0.1";
 
     /** Belay's interval at rest. */
-    private static final int INTERVAL_MILLIS = 400;
+    private static final int CHECKPOINT_INTERVAL_MILLIS = 400;
 
-    private static final String MACHINE =
+    private static final String MACHINE_OPTIONS =
             """
             -nodefaults -display none -serial null -device VGA -device qemu-xhci -device usb-tablet
             -qmp unix:%1$s.qmp,server=on,wait=off -netdev tap,id=net,ifname=colo-%1$s,script=no,downscript=no
             -device virtio-net-pci,netdev=net,romfile= -device virtio-blk-pci,drive=disk
             -blockdev raw,node-name=local,file.driver=file,file.filename=%1$s.raw
             """;
-    private static final String QUORUM =
+    private static final String QUORUM_OPTION =
             "-blockdev quorum,node-name=disk,vote-threshold=1,read-pattern=fifo,children.0=";
-    private static final String SECONDARY =
+    private static final String SECONDARY_OPTIONS =
             """
             -blockdev qcow2,node-name=hidden,backing=local,file.driver=file,file.filename=hidden
             -blockdev qcow2,node-name=active,backing=hidden,file.driver=file,file.filename=active
@@ -51,18 +51,18 @@ final class BareColo implements AutoCloseable, QmpListener {
             -object filter-redirector,id=f2,netdev=net,queue=rx,outdev=out,vnet_hdr_support=on
             -object filter-rewriter,id=f3,netdev=net,queue=all,vnet_hdr_support=on -incoming defer
             """;
-    private static final String CAPABILITIES =
+    private static final String CAPABILITY_COMMANDS =
             """
             migrate_set_capability return-path on
             migrate_set_capability x-colo on
             """;
-    private static final String LISTEN =
+    private static final String LISTEN_COMMANDS =
             """
             nbd_server_start HOST:9002
             nbd_server_add -w local
             migrate_incoming tcp:HOST:9001
             """;
-    private static final String CONNECT =
+    private static final String CONNECT_COMMANDS =
             """
             chardev-add socket,id=mirror,host=HOST,port=9003
             chardev-add socket,id=second,host=HOST,port=9004
@@ -79,16 +79,16 @@ final class BareColo implements AutoCloseable, QmpListener {
             migrate_set_parameter x-checkpoint-delay %d
             migrate -d tcp:HOST:9001
             """
-                    .formatted(INTERVAL_MILLIS);
+                    .formatted(CHECKPOINT_INTERVAL_MILLIS);
 
     private final Path dir = Files.createTempDirectory("colo");
     private final List<Process> qemus = new ArrayList<>();
     private final int memoryMib;
     private final KernelBoot boot;
     private final QmpClient primary;
-    private long stoppedAt;
-    private long count;
-    private long early;
+    private long stoppedAtNanos;
+    private long checkpointCount;
+    private long earlyCheckpointCount;
     private long pausedNanos;
 
     /**
@@ -109,11 +109,11 @@ final class BareColo implements AutoCloseable, QmpListener {
                     "up",
                     "type",
                     "bridge");
-            run("ip", "address", "add", HOST + "/24", "dev", BRIDGE);
+            run("ip", "address", "add", HOST_ADDRESS + "/24", "dev", BRIDGE);
             image.ifPresentOrElse(
                     from -> run("cp", from.toString(), file("a.raw")),
                     () -> run("truncate", "-s", "64M", file("a.raw")));
-            primary = start("a", QUORUM + "local");
+            primary = startQemu("a", QUORUM_OPTION + "local");
             run("ip", "link", "set", "colo-a", "up", "master", BRIDGE);
         } catch (IOException | RuntimeException e) {
             close();
@@ -121,7 +121,7 @@ final class BareColo implements AutoCloseable, QmpListener {
         }
     }
 
-    private QmpClient start(String name, String options) throws IOException {
+    private QmpClient startQemu(String name, String options) throws IOException {
         var command =
                 new ArrayList<>(
                         List.of(
@@ -139,19 +139,19 @@ final class BareColo implements AutoCloseable, QmpListener {
                         "-append",
                         boot.commandLine()));
         command.addAll(
-                List.of((MACHINE.formatted(name) + options.replace("HOST", HOST)).split("\\s+")));
+                List.of((MACHINE_OPTIONS.formatted(name) + options.replace("HOST", HOST_ADDRESS)).split("\\s+")));
         qemus.add(
                 new ProcessBuilder(command)
                         .directory(dir.toFile())
                         .redirectError(ProcessBuilder.Redirect.INHERIT)
                         .start());
-        return Waiting.reply(
+        return Await.result(
                 QmpClient.connect(
-                        dir.resolve(name + ".qmp"), Duration.ofSeconds(30), this, QmpTap.NONE));
+                        dir.resolve(name + ".qmp"), Duration.ofSeconds(30), this, QmpRecorder.NONE));
     }
 
     void enterLockstep() throws IOException {
-        monitor(primary, "stop");
+        runMonitorCommands(primary, "stop");
         run("cp", file("a.raw"), file("b.raw"));
         run("sync", file("b.raw"));
         for (var overlay : List.of("hidden", "active")) {
@@ -163,10 +163,10 @@ final class BareColo implements AutoCloseable, QmpListener {
                     file(overlay),
                     Long.toString(Files.size(dir.resolve("a.raw"))));
         }
-        try (var secondary = start("b", SECONDARY + QUORUM + "copy")) {
-            monitor(secondary, CAPABILITIES + LISTEN);
+        try (var secondary = startQemu("b", SECONDARY_OPTIONS + QUORUM_OPTION + "copy")) {
+            runMonitorCommands(secondary, CAPABILITY_COMMANDS + LISTEN_COMMANDS);
         }
-        var remote =
+        var remoteDiskOptions =
                 QmpClient.arguments()
                         .put("driver", "replication")
                         .put("node-name", "remote")
@@ -174,17 +174,17 @@ final class BareColo implements AutoCloseable, QmpListener {
         execute(
                 primary,
                 "blockdev-add",
-                remote.set("file", QemuCommand.nbd("nbd", HOST, 9002, "local")));
+                remoteDiskOptions.set("file", QemuCommand.nbdNode("nbd", HOST_ADDRESS, 9002, "local")));
         execute(
                 primary,
                 "x-blockdev-change",
                 QmpClient.arguments().put("parent", "disk").put("node", "remote"));
-        monitor(primary, CAPABILITIES + CONNECT);
-        PairStage.await("checkpoints of bare QEMU", () -> checkpoints().count() > 3);
+        runMonitorCommands(primary, CAPABILITY_COMMANDS + CONNECT_COMMANDS);
+        LockstepTestbed.await("checkpoints of bare QEMU", () -> checkpointTotals().count() > 3);
     }
 
     /** The totals so far. Fails if lockstep has ended, which would flatter the figures. */
-    Checkpoints checkpoints() {
+    CheckpointTotals checkpointTotals() {
         if (!execute(primary, "query-migrate", QmpClient.arguments())
                         .path("status")
                         .asText()
@@ -193,12 +193,12 @@ final class BareColo implements AutoCloseable, QmpListener {
             throw new LabException("bare QEMU is not in lockstep");
         }
         synchronized (this) {
-            return new Checkpoints(
+            return new CheckpointTotals(
                     System.nanoTime() / 1e9,
-                    count,
-                    early,
+                    checkpointCount,
+                    earlyCheckpointCount,
                     pausedNanos / 1_000_000,
-                    INTERVAL_MILLIS);
+                    CHECKPOINT_INTERVAL_MILLIS);
         }
     }
 
@@ -206,21 +206,21 @@ final class BareColo implements AutoCloseable, QmpListener {
     public synchronized void onEvent(String name, JsonNode data) {
         long now = System.nanoTime();
         if (name.equals("STOP")) {
-            early += now - stoppedAt < INTERVAL_MILLIS * 0.85e6 ? 1 : 0;
-            stoppedAt = now;
+            earlyCheckpointCount += now - stoppedAtNanos < CHECKPOINT_INTERVAL_MILLIS * 0.85e6 ? 1 : 0;
+            stoppedAtNanos = now;
         } else if (name.equals("RESUME")) {
-            count++;
-            pausedNanos += now - stoppedAt;
+            checkpointCount++;
+            pausedNanos += now - stoppedAtNanos;
         }
     }
 
     @Override
-    public void onClose(String why) {
+    public void onClose(String reason) {
         // The next command reports it.
     }
 
-    private static void monitor(QmpClient qemu, String lines) {
-        for (var line : lines.replace("HOST", HOST).lines().toList()) {
+    private static void runMonitorCommands(QmpClient qemu, String lines) {
+        for (var line : lines.replace("HOST", HOST_ADDRESS).lines().toList()) {
             var error =
                     execute(
                                     qemu,
@@ -234,7 +234,7 @@ final class BareColo implements AutoCloseable, QmpListener {
     }
 
     private static JsonNode execute(QmpClient qemu, String command, ObjectNode arguments) {
-        return Waiting.reply(qemu.execute(command, arguments, PairStage.PATIENCE));
+        return Await.result(qemu.execute(command, arguments, LockstepTestbed.TIMEOUT));
     }
 
     private String file(String name) {
@@ -242,14 +242,14 @@ final class BareColo implements AutoCloseable, QmpListener {
     }
 
     private static void run(String... command) {
-        var result = Tool.run(PairStage.PATIENCE, List.of(command));
-        if (!result.ok()) {
-            throw new LabException(String.join(" ", command) + ": " + result.complaint());
+        var result = Tool.run(LockstepTestbed.TIMEOUT, List.of(command));
+        if (!result.isSuccess()) {
+            throw new LabException(String.join(" ", command) + ": " + result.errorMessage());
         }
     }
 
     private static void removeBridge() {
-        Tool.run(PairStage.PATIENCE, List.of("ip", "link", "delete", BRIDGE));
+        Tool.run(LockstepTestbed.TIMEOUT, List.of("ip", "link", "delete", BRIDGE));
     }
 
     @Override

@@ -31,7 +31,7 @@ public final class Bench implements Runnable {
         throw new ParameterException(spec.commandLine(), "Missing benchmark name");
     }
 
-    public static void main(String[] words) {
-        System.exit(LabCommand.plainErrors(new CommandLine(new Bench())).execute(words));
+    public static void main(String[] args) {
+        System.exit(LabCommand.withErrorHandler(new CommandLine(new Bench())).execute(args));
     }
 }

@@ -9,18 +9,18 @@ import java.util.List;
  *
  * @param name for the command line
  */
-record Benchmark(String name, String what, Measurement measurement) {
+record Benchmark(String name, String description, Measurement measurement) {
     /** Measures, and gives the figures with what is wanted of them. */
     @FunctionalInterface
     interface Measurement {
-        List<Figure> take(Plan plan);
+        List<Metric> measure(Plan plan);
     }
 
     /**
      * How much is measured.
      *
      * @param runs how often each fault happens
-     * @param load how long the machine is kept busy
+     * @param loadDuration how long the machine is kept busy
      */
-    record Plan(int runs, Duration load, LabOptions.Progress progress) {}
+    record Plan(int runs, Duration loadDuration, LabOptions.ProgressListener progress) {}
 }

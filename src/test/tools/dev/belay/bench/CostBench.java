@@ -1,6 +1,6 @@
 package dev.belay.bench;
 
-import dev.belay.lab.Elapsed;
+import dev.belay.lab.TimedProgress;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -23,8 +23,8 @@ import picocli.CommandLine.Spec;
             "Takes about five minutes. Run it on an idle machine."
         })
 final class CostBench implements Callable<Integer> {
-    private static final String GOVERNED = "governed";
-    private static final int MOST_MILLIS = 60_000;
+    private static final String ADAPTIVE_INTERVAL = "governed";
+    private static final int MAX_INTERVAL_MILLIS = 60_000;
 
     @Option(
             names = "--runs",
@@ -47,13 +47,13 @@ final class CostBench implements Callable<Integer> {
             defaultValue = "governed,20,100,500,2000",
             description =
                     "Checkpoint intervals in ms, or 'governed' for the adaptive interval (default: ${DEFAULT-VALUE}).")
-    private List<String> every = List.of();
+    private List<String> intervals = List.of();
 
     @Option(
             names = "--tunnel",
             description =
                     "Instead, measure the overhead of cluster encryption on mirrored writes, checkpoints and failover.")
-    private boolean tunnel;
+    private boolean measuresEncryption;
 
     @Option(names = "--json", description = "Print the results as JSON, including all samples.")
     private boolean json;
@@ -63,44 +63,44 @@ final class CostBench implements Callable<Integer> {
     @Override
     public Integer call() {
         if (runs < 1 || seconds < 1) {
-            throw refused("--runs and --seconds must be at least 1");
+            throw usageError("--runs and --seconds must be at least 1");
         }
-        if (tunnel) {
+        if (measuresEncryption) {
             var costs =
-                    TunnelCost.measure(runs, Duration.ofSeconds(seconds), new Elapsed(System.err));
+                    EncryptionCost.measure(runs, Duration.ofSeconds(seconds), new TimedProgress(System.err));
             spec.commandLine()
                     .getOut()
-                    .println(json ? Figures.json(costs) : TunnelCost.table(costs));
+                    .println(json ? MetricFormatter.json(costs) : EncryptionCost.table(costs));
             spec.commandLine().getOut().flush();
             return 0;
         }
-        var figures =
-                Cost.measure(
-                        new Cost.Plan(
+        var results =
+                LockstepCost.measure(
+                        new LockstepCost.Plan(
                                 runs,
                                 Duration.ofSeconds(seconds),
-                                every.stream().map(this::pace).toList(),
-                                new Elapsed(System.err)));
+                                intervals.stream().map(this::parseInterval).toList(),
+                                new TimedProgress(System.err)));
         var out = spec.commandLine().getOut();
-        out.println(json ? figures.json() : figures.table());
+        out.println(json ? results.json() : results.table());
         out.flush();
-        return figures.failed() > 0 ? 1 : 0;
+        return results.failures() > 0 ? 1 : 0;
     }
 
-    private Cost.Pace pace(String word) {
-        if (word.equals(GOVERNED)) {
-            return new Cost.Pace(Optional.empty());
+    private LockstepCost.Interval parseInterval(String text) {
+        if (text.equals(ADAPTIVE_INTERVAL)) {
+            return new LockstepCost.Interval(Optional.empty());
         }
-        int millis = word.matches("\\d{1,5}") ? Integer.parseInt(word) : 0;
-        if (millis < 1 || millis > MOST_MILLIS) {
-            throw refused(
+        int millis = text.matches("\\d{1,5}") ? Integer.parseInt(text) : 0;
+        if (millis < 1 || millis > MAX_INTERVAL_MILLIS) {
+            throw usageError(
                     "--every must be '%s' or a number from 1 to %d, not '%s'"
-                            .formatted(GOVERNED, MOST_MILLIS, word));
+                            .formatted(ADAPTIVE_INTERVAL, MAX_INTERVAL_MILLIS, text));
         }
-        return new Cost.Pace(Optional.of(Duration.ofMillis(millis)));
+        return new LockstepCost.Interval(Optional.of(Duration.ofMillis(millis)));
     }
 
-    private ParameterException refused(String why) {
-        return new ParameterException(spec.commandLine(), why);
+    private ParameterException usageError(String message) {
+        return new ParameterException(spec.commandLine(), message);
     }
 }

@@ -1,7 +1,7 @@
 package dev.belay.bench;
 
 import dev.belay.input.Mappers;
-import dev.belay.lab.Elapsed;
+import dev.belay.lab.TimedProgress;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,7 +23,7 @@ import picocli.CommandLine.Spec;
             "Takes about ten minutes, and twice the largest --gib of free space. Run it on an idle machine."
         })
 final class DiskBench implements Callable<Integer> {
-    private static final int MOST_GIB = 50;
+    private static final int MAX_GIB = 50;
 
     @Option(
             names = "--runs",
@@ -45,13 +45,13 @@ final class DiskBench implements Callable<Integer> {
             split = ",",
             defaultValue = "2,20",
             description = "Amounts of data for the power cuts (default: ${DEFAULT-VALUE}).")
-    private List<Integer> gib = List.of();
+    private List<Integer> sizesGib = List.of();
 
     @Option(
             names = "--only",
             paramLabel = "io|resync|holes|heap",
             description = "Run only this part.")
-    private String only = "";
+    private String selectedPart = "";
 
     @Option(names = "--json", description = "Print the results as JSON.")
     private boolean json;
@@ -62,13 +62,13 @@ final class DiskBench implements Callable<Integer> {
     public Integer call() throws IOException {
         require(runs >= 1, "--runs must be at least 1");
         require(
-                gib.stream().allMatch(size -> size >= 1 && size <= MOST_GIB),
-                "--gib must be from 1 to " + MOST_GIB);
-        require(only.matches("|io|resync|holes|heap"), "--only must be io, resync, holes or heap");
+                sizesGib.stream().allMatch(size -> size >= 1 && size <= MAX_GIB),
+                "--gib must be from 1 to " + MAX_GIB);
+        require(selectedPart.matches("|io|resync|holes|heap"), "--only must be io, resync, holes or heap");
         require(Files.isDirectory(directory), "--dir must be an existing directory");
         // The log goes to standard output, where it would break the JSON.
         System.setProperty("belay.log.level", "OFF");
-        var progress = new Elapsed(System.err);
+        var progress = new TimedProgress(System.err);
         var out = spec.commandLine().getOut();
         var results = new LinkedHashMap<String, Object>();
         if (includes("io")) {
@@ -78,19 +78,19 @@ final class DiskBench implements Callable<Integer> {
             out.flush();
         }
         if (includes("resync")) {
-            var times = ResyncTime.measure(gib, progress);
-            results.put("resync", times);
-            out.print(json ? "" : ResyncTime.table(times) + "\n\n");
+            var resyncTimes = ResyncTime.measure(sizesGib, progress);
+            results.put("resync", resyncTimes);
+            out.print(json ? "" : ResyncTime.table(resyncTimes) + "\n\n");
         }
         if (includes("holes")) {
-            var mirror = FirstMirror.measure(progress);
-            results.put("holes", mirror);
-            out.print(json ? "" : mirror.table() + "\n\n");
+            var initialSync = InitialSyncTime.measure(progress);
+            results.put("holes", initialSync);
+            out.print(json ? "" : initialSync.table() + "\n\n");
         }
         if (includes("heap")) {
-            var heaps = ResyncHeap.measure(progress);
-            results.put("heap", heaps);
-            out.print(json ? "" : ResyncHeap.table(heaps));
+            var heapSamples = ResyncHeap.measure(progress);
+            results.put("heap", heapSamples);
+            out.print(json ? "" : ResyncHeap.table(heapSamples));
         }
         out.println(json ? Mappers.PLAIN.writeValueAsString(results) : "");
         out.flush();
@@ -98,12 +98,12 @@ final class DiskBench implements Callable<Integer> {
     }
 
     private boolean includes(String part) {
-        return only.isEmpty() || only.equals(part);
+        return selectedPart.isEmpty() || selectedPart.equals(part);
     }
 
-    private void require(boolean holds, String otherwise) {
-        if (!holds) {
-            throw new ParameterException(spec.commandLine(), otherwise);
+    private void require(boolean condition, String message) {
+        if (!condition) {
+            throw new ParameterException(spec.commandLine(), message);
         }
     }
 }

@@ -2,7 +2,7 @@ package dev.belay.bench;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.sun.nio.file.ExtendedOpenOption;
-import dev.belay.decision.Past;
+import dev.belay.decision.DiskHistory;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
@@ -15,10 +15,10 @@ import dev.belay.model.VmSpec;
 import dev.belay.os.BootClock;
 import dev.belay.os.Directories;
 import dev.belay.os.SparseFile;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.QemuHypervisor;
 import dev.belay.qemu.disk.DiskFiles;
-import dev.belay.qemu.disk.LegSums;
+import dev.belay.qemu.disk.DiskChecksums;
 import dev.belay.qemu.host.ConfinementSettings;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
@@ -50,71 +50,71 @@ import java.util.stream.Stream;
  * above them.
  */
 final class DiskGraphs implements AutoCloseable {
-    static final String PLAIN = "plain QEMU";
+    static final String PLAIN_QEMU_LABEL = "plain QEMU";
     private static final int SIZE_MIB = 1024;
-    private static final int PIECE = 64 * 1024;
-    private static final int HOLES = 8;
+    private static final int CHUNK_BYTES = 64 * 1024;
+    private static final int HOLE_COUNT = 8;
     private static final Epoch EPOCH = new Epoch(2);
     private static final Incarnation INCARNATION = new Incarnation(1);
     private static final DiskSpec DISK =
             new DiskSpec("data", DiskKind.MIRRORED, Optional.empty(), "raw", SIZE_MIB);
 
-    private final Path disks;
+    private final Path disksDirectory;
     private final QemuSettings settings;
-    private final QemuHypervisor server;
-    private final Manifest local;
-    private final Manifest remote;
+    private final QemuHypervisor hypervisor;
+    private final Manifest localDaemon;
+    private final Manifest remoteDaemon;
 
     DiskGraphs(Path directory, boolean fragmented) throws IOException {
-        disks = Files.createTempDirectory(directory, "belay-bench");
+        disksDirectory = Files.createTempDirectory(directory, "belay-bench");
         settings =
                 QemuSettingsBuilder.builder()
-                        .system(program("QEMU"))
-                        .storageDaemon(program("QSD"))
-                        .img(program("QEMU_IMG"))
-                        .leash(program("LEASH"))
+                        .qemuBinary(programFromEnv("QEMU"))
+                        .storageDaemon(programFromEnv("QSD"))
+                        .qemuImg(programFromEnv("QEMU_IMG"))
+                        .watchdog(programFromEnv("LEASH"))
                         .accel("tcg")
                         .machine("pc")
                         .cpu("")
                         .runDir(Files.createTempDirectory("bench"))
-                        .disksDir(disks)
+                        .disksDir(disksDirectory)
                         .serverName("disk-bench")
                         .nbdAddress("127.0.0.1")
                         .killBudget(Duration.ofMillis(250))
-                        .patience(PairStage.PATIENCE)
+                        .timeout(LockstepTestbed.TIMEOUT)
                         .pairs(PairSettings.DEFAULT)
                         .confinement(ConfinementSettings.DEFAULT)
                         .build();
-        server = new QemuHypervisor(settings);
+        hypervisor = new QemuHypervisor(settings);
         try {
-            local = serve("local", fragmented);
-            remote = serve("remote", fragmented);
+            localDaemon = startDaemon("local", fragmented);
+            remoteDaemon = startDaemon("remote", fragmented);
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
         }
     }
 
-    static Path program(String name) {
+    static Path programFromEnv(String name) {
         return Path.of(System.getenv("BELAY_" + name));
     }
 
     /** Without this, the watchdogs end the daemons. */
     void renewLease() {
-        server.ports()
+        hypervisor.asHypervisor()
                 .replicas()
-                .extend(INCARNATION, BootClock.nanos() + PairStage.PATIENCE.toNanos());
+                .extendDeadline(INCARNATION, BootClock.nanos() + LockstepTestbed.TIMEOUT.toNanos());
     }
 
-    private Manifest serve(String name, boolean fragmented) throws IOException {
+    private Manifest startDaemon(String name, boolean fragmented) throws IOException {
         var spec = VmSpec.of(new VmName(name), 64).withDisks(List.of(DISK));
-        var right = new RunRight(spec.name(), EPOCH, new ServerName("alpha"), INCARNATION);
-        var primary = new RunRight(spec.name(), new Epoch(1), new ServerName("bravo"), INCARNATION);
+        var runRight = new RunRight(spec.name(), EPOCH, new ServerName("alpha"), INCARNATION);
+        var primaryRunRight = new RunRight(spec.name(), new Epoch(1), new ServerName("bravo"), INCARNATION);
         renewLease();
-        Waiting.reply(
-                server.ports()
+        Await.result(
+                hypervisor.asHypervisor()
                         .pairs()
-                        .prepareSecondary(right, primary, PairPurpose.MIRROR, spec, Past.RAN));
+                        .prepareSecondary(runRight, primaryRunRight, PairPurpose.MIRROR, spec, DiskHistory.HAS_RUN));
         fill(file(spec), fragmented);
         return Manifest.read(ReplicaFiles.of(settings.runDir(), spec.name(), EPOCH).manifest())
                 .orElseThrow();
@@ -124,23 +124,23 @@ final class DiskGraphs implements AutoCloseable {
      * A fragmented file is written in random order, as a thin disk grows, and keeps a few holes.
      */
     private static void fill(Path file, boolean fragmented) throws IOException {
-        int count = SIZE_MIB * (1024 * 1024 / PIECE);
-        var pieces = new ArrayList<>(IntStream.range(0, count).boxed().toList());
+        int chunkCount = SIZE_MIB * (1024 * 1024 / CHUNK_BYTES);
+        var chunks = new ArrayList<>(IntStream.range(0, chunkCount).boxed().toList());
         if (fragmented) {
-            pieces.removeIf(piece -> (piece + 1) % (count / HOLES) == 0);
-            Collections.shuffle(pieces, new Random(1));
+            chunks.removeIf(chunk -> (chunk + 1) % (chunkCount / HOLE_COUNT) == 0);
+            Collections.shuffle(chunks, new Random(1));
         }
-        var bytes = new byte[PIECE];
+        var bytes = new byte[CHUNK_BYTES];
         new Random(1).nextBytes(bytes);
-        var block = ByteBuffer.allocateDirect(PIECE + 4096).alignedSlice(4096).put(bytes).flip();
+        var block = ByteBuffer.allocateDirect(CHUNK_BYTES + 4096).alignedSlice(4096).put(bytes).flip();
         try (var out =
                 FileChannel.open(file, StandardOpenOption.WRITE, ExtendedOpenOption.DIRECT)) {
-            for (long piece : pieces) {
+            for (long chunk : chunks) {
                 if (fragmented) {
                     // Otherwise ext4 reserves the neighboring blocks, which only works for a while.
-                    SparseFile.allocate(file, piece * PIECE, PIECE);
+                    SparseFile.allocate(file, chunk * CHUNK_BYTES, CHUNK_BYTES);
                 }
-                out.write(block.duplicate(), piece * PIECE);
+                out.write(block.duplicate(), chunk * CHUNK_BYTES);
             }
             out.force(true);
         }
@@ -151,20 +151,20 @@ final class DiskGraphs implements AutoCloseable {
     }
 
     Path file() {
-        return file(local.spec());
+        return file(localDaemon.spec());
     }
 
     /** Image names for qemu-img. */
-    Map<String, String> images() {
-        var plain =
+    Map<String, String> imageArguments() {
+        var plainFileNode =
                 QmpClient.arguments()
                         .put("driver", "file")
                         .put("filename", file().toString())
                         .put("aio", "io_uring")
                         .put("locking", "off");
-        var unmirrored =
-                node(
-                        local,
+        var fastPathNode =
+                blockNode(
+                        localDaemon,
                         new DiskSpec(
                                         "data",
                                         DiskKind.LOCAL,
@@ -173,42 +173,42 @@ final class DiskGraphs implements AutoCloseable {
                                         0)
                                 .withFastPath(true));
         // The daemon holds the lock on this file.
-        unmirrored.findParent("locking").put("locking", "off");
+        fastPathNode.findParent("locking").put("locking", "off");
         var images = new LinkedHashMap<String, String>();
-        images.put(PLAIN, image(plain));
-        images.put("unmirrored", image(node(local, DISK)));
-        images.put("unmirrored, fast path", image(unmirrored));
-        images.put("mirrored", image(mirrored(DISK)));
-        images.put("mirrored, fast path", image(mirrored(DISK.withFastPath(true))));
+        images.put(PLAIN_QEMU_LABEL, toImageArgument(plainFileNode));
+        images.put("unmirrored", toImageArgument(blockNode(localDaemon, DISK)));
+        images.put("unmirrored, fast path", toImageArgument(fastPathNode));
+        images.put("mirrored", toImageArgument(mirroredBlockNode(DISK)));
+        images.put("mirrored, fast path", toImageArgument(mirroredBlockNode(DISK.withFastPath(true))));
         return images;
     }
 
-    private ObjectNode node(Manifest copy, DiskSpec disk) {
+    private ObjectNode blockNode(Manifest daemon, DiskSpec disk) {
         return QemuCommand.localNode(
-                copy.spec().name().value(),
+                daemon.spec().name().value(),
                 settings,
                 EPOCH,
-                copy.spec().withDisks(List.of(disk)),
+                daemon.spec().withDisks(List.of(disk)),
                 0,
-                copy.nbdPort());
+                daemon.nbdPort());
     }
 
-    private ObjectNode mirrored(DiskSpec disk) {
+    private ObjectNode mirroredBlockNode(DiskSpec disk) {
         var quorum = PairCommand.quorumNode(0, EPOCH, "");
-        quorum.putArray("children").add(node(local, disk)).add(node(remote, DISK));
+        quorum.putArray("children").add(blockNode(localDaemon, disk)).add(blockNode(remoteDaemon, DISK));
         return quorum;
     }
 
-    private static String image(ObjectNode below) {
+    private static String toImageArgument(ObjectNode child) {
         var top = QmpClient.arguments().put("driver", "raw");
-        top.set("file", below);
+        top.set("file", child);
         return "json:" + top;
     }
 
     double daemonCpuSeconds() {
-        return Stream.of(local, remote)
-                .mapToDouble(copy ->
-                        ProcessHandle.of(copy.storage().orElseThrow().program().pid())
+        return Stream.of(localDaemon, remoteDaemon)
+                .mapToDouble(daemon ->
+                        ProcessHandle.of(daemon.storage().orElseThrow().program().pid())
                                         .orElseThrow()
                                         .info()
                                         .totalCpuDuration()
@@ -219,20 +219,20 @@ final class DiskGraphs implements AutoCloseable {
     }
 
     /**
-     * @param fast false: MD5 without read-ahead, as with a 0.2.0 peer
+     * @param useCurrentAlgorithm false: MD5 without read-ahead, as with a 0.2.0 peer
      */
-    double checksumMibPerSecond(boolean fast) throws IOException {
+    double checksumMibPerSecond(boolean useCurrentAlgorithm) throws IOException {
         renewLease();
-        long begun = System.nanoTime();
-        LegSums.of(file(), fast ? 2 : 1, (_, _) -> {}).close();
-        return SIZE_MIB * 1e9 / (System.nanoTime() - begun);
+        long startNanos = System.nanoTime();
+        DiskChecksums.of(file(), useCurrentAlgorithm ? 2 : 1, (_, _) -> {}).close();
+        return SIZE_MIB * 1e9 / (System.nanoTime() - startNanos);
     }
 
     @Override
     public void close() throws IOException {
-        Waiting.reply(server.ports().replicas().clean());
-        server.close();
+        Await.result(hypervisor.asHypervisor().replicas().killAll());
+        hypervisor.close();
         Directories.delete(settings.runDir());
-        Directories.delete(disks);
+        Directories.delete(disksDirectory);
     }
 }

@@ -19,24 +19,24 @@ import java.util.stream.Stream;
  * @param notes facts about each file
  */
 record DiskSpeed(List<Row> rows, List<String> notes) {
-    private static final double SECONDS = 0.3;
-    private static final int FEWEST = 50;
+    private static final double TARGET_SECONDS_PER_RUN = 0.3;
+    private static final int MIN_REQUESTS = 50;
 
     /** The step is a prime number of blocks, which visits the whole disk. */
-    private static final String SCATTERED = "-s 4k -S " + 4096 * 40507;
+    private static final String SCATTERED_4K_OPTIONS = "-s 4k -S " + 4096 * 40507;
 
     /** Reads come first, because writes fill the holes. */
     private static final List<Load> LOADS =
             List.of(
-                    new Load("4K read QD1", SCATTERED + " -d 1"),
-                    new Load("4K read QD32", SCATTERED + " -d 32"),
+                    new Load("4K read QD1", SCATTERED_4K_OPTIONS + " -d 1"),
+                    new Load("4K read QD32", SCATTERED_4K_OPTIONS + " -d 32"),
                     new Load("1M read", "-s 1M -d 4"),
-                    new Load("4K write QD1", SCATTERED + " -w -d 1"),
-                    new Load("4K write QD32", SCATTERED + " -w -d 32"),
-                    new Load("4K write+flush", SCATTERED + " -w -d 1 --flush-interval 1"),
+                    new Load("4K write QD1", SCATTERED_4K_OPTIONS + " -w -d 1"),
+                    new Load("4K write QD32", SCATTERED_4K_OPTIONS + " -w -d 32"),
+                    new Load("4K write+flush", SCATTERED_4K_OPTIONS + " -w -d 1 --flush-interval 1"),
                     new Load("1M write", "-w -s 1M -d 4"));
 
-    private static final Pattern TIMES =
+    private static final Pattern TIMING_OUTPUT =
             Pattern.compile("completed in (\\S+) seconds.\\s+(\\S+) (\\S+)");
 
     record Load(String name, String options) {}
@@ -51,54 +51,54 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
         }
     }
 
-    static DiskSpeed measure(Path directory, int runs, LabOptions.Progress progress)
+    static DiskSpeed measure(Path directory, int runs, LabOptions.ProgressListener progress)
             throws IOException {
         var result = new DiskSpeed(new ArrayList<>(), new ArrayList<>());
-        for (var file : List.of("fresh", "fragmented")) {
-            progress.say("writing two %s files".formatted(file));
-            try (var graphs = new DiskGraphs(directory, !file.equals("fresh"))) {
+        for (var fileKind : List.of("fresh", "fragmented")) {
+            progress.report("writing two %s files".formatted(fileKind));
+            try (var graphs = new DiskGraphs(directory, !fileKind.equals("fresh"))) {
                 var extents =
                         Tool.run(
-                                        PairStage.PATIENCE,
+                                        LockstepTestbed.TIMEOUT,
                                         List.of("/usr/sbin/filefrag", graphs.file().toString()))
                                 .output()
                                 .replaceAll(".*: | found", "")
                                 .strip();
                 var rows =
-                        graphs.images().keySet().stream()
-                                .map(graph -> new Row(file, graph, new ArrayList<>()))
+                        graphs.imageArguments().keySet().stream()
+                                .map(graph -> new Row(fileKind, graph, new ArrayList<>()))
                                 .toList();
                 for (var load : LOADS) {
-                    progress.say(load.name());
-                    measure(graphs, load, runs, rows);
+                    progress.report(load.name());
+                    measureLoad(graphs, load, runs, rows);
                 }
                 result.rows.addAll(rows);
-                double md5 = graphs.checksumMibPerSecond(false);
-                double fast = graphs.checksumMibPerSecond(true);
+                double md5MibPerSecond = graphs.checksumMibPerSecond(false);
+                double fastMibPerSecond = graphs.checksumMibPerSecond(true);
                 result.notes.add(
                         String.format(
                                 Locale.ROOT,
                                 "%s file: %s; checksums at %.0f MiB/s, %.1f times as fast as sequential MD5",
-                                file,
+                                fileKind,
                                 extents,
-                                fast,
-                                fast / md5));
+                                fastMibPerSecond,
+                                fastMibPerSecond / md5MibPerSecond));
             }
         }
         return result;
     }
 
-    private static void measure(DiskGraphs graphs, Load load, int runs, List<Row> rows) {
-        var images = List.copyOf(graphs.images().values());
-        var startup = images.stream().map(image -> run(graphs, image, load, 1)).toList();
-        var last =
+    private static void measureLoad(DiskGraphs graphs, Load load, int runs, List<Row> rows) {
+        var images = List.copyOf(graphs.imageArguments().values());
+        var startupSamples = images.stream().map(image -> run(graphs, image, load, 1)).toList();
+        var previousRound =
                 images.stream()
                         .map(image ->
                                 run(
                                         graphs,
                                         image,
                                         load,
-                                        load.options().contains("1M") ? FEWEST : 10 * FEWEST))
+                                        load.options().contains("1M") ? MIN_REQUESTS : 10 * MIN_REQUESTS))
                         .toList();
         var rounds = new ArrayList<List<Sample>>();
         while (rounds.size() < runs) {
@@ -109,10 +109,10 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                                 graphs,
                                 images.get(k),
                                 load,
-                                (int) Math.max(FEWEST, last.get(k).iops() * SECONDS)));
+                                (int) Math.max(MIN_REQUESTS, previousRound.get(k).iops() * TARGET_SECONDS_PER_RUN)));
             }
             rounds.add(round);
-            last = round;
+            previousRound = round;
         }
         IntStream.range(0, rows.size())
                 .forEach(k ->
@@ -132,7 +132,7 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                                                         round ->
                                                                 1e6
                                                                         * (round.get(k).cpuSeconds()
-                                                                                - startup.get(k)
+                                                                                - startupSamples.get(k)
                                                                                         .cpuSeconds())
                                                                         / round.get(k)
                                                                                 .requests()))));
@@ -144,22 +144,22 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
 
     private static Sample run(DiskGraphs graphs, String image, Load load, int requests) {
         graphs.renewLease();
-        double before = graphs.daemonCpuSeconds();
+        double initialDaemonCpuSeconds = graphs.daemonCpuSeconds();
         var script = "TIMEFORMAT='%3U %3S'; time \"$0\" bench -t none --pattern 7 -c $1 $2 \"$3\"";
         var result =
                 Tool.run(
-                        PairStage.PATIENCE,
+                        LockstepTestbed.TIMEOUT,
                         List.of(
                                 "bash",
                                 "-c",
                                 script,
-                                DiskGraphs.program("QEMU_IMG").toString(),
+                                DiskGraphs.programFromEnv("QEMU_IMG").toString(),
                                 Integer.toString(requests),
                                 load.options(),
                                 image));
-        var times = TIMES.matcher(result.output());
-        if (!result.ok() || !times.find()) {
-            throw new LabException("qemu-img bench failed: " + result.complaint());
+        var times = TIMING_OUTPUT.matcher(result.output());
+        if (!result.isSuccess() || !times.find()) {
+            throw new LabException("qemu-img bench failed: " + result.errorMessage());
         }
         return new Sample(
                 requests,
@@ -167,11 +167,11 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                 Double.parseDouble(times.group(2))
                         + Double.parseDouble(times.group(3))
                         + graphs.daemonCpuSeconds()
-                        - before);
+                        - initialDaemonCpuSeconds);
     }
 
     String table() {
-        var head =
+        var header =
                 Stream.concat(Stream.of("FILE", "PATH"), LOADS.stream().map(Load::name)).toList();
         var lines =
                 rows.stream()
@@ -180,11 +180,11 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                                                 Stream.of(row.file(), row.graph()),
                                                 row.cells().stream()
                                                         .map(cell ->
-                                                                Columns.number(
+                                                                ColumnFormatter.formatNumber(
                                                                                 row.graph()
                                                                                                 .equals(
                                                                                                         DiskGraphs
-                                                                                                                .PLAIN)
+                                                                                                                .PLAIN_QEMU_LABEL)
                                                                                         ? cell
                                                                                                 .iops()
                                                                                         : cell
@@ -195,7 +195,7 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                                         .toList())
                         .toList();
         return "IOPS of plain QEMU, or the ratio to it / CPU time per request over all processes, in microseconds\n"
-                + Columns.text(2, head, lines)
+                + ColumnFormatter.formatTable(2, header, lines)
                 + "\n"
                 + String.join("\n", notes);
     }

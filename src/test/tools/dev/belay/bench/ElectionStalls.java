@@ -13,7 +13,7 @@ import java.util.Locale;
  */
 public final class ElectionStalls {
     /** How a leader is lost. */
-    public enum Loss {
+    public enum LeaderFault {
         /** The leader's process is dead: connections are reset and refused. */
         KILLED,
         /** The leader's packets are dropped: nothing tells that it is gone. */
@@ -26,87 +26,87 @@ public final class ElectionStalls {
      * @param fsync the median of what a bare fsync took on that disk meanwhile
      * @param longestWait the longest that anybody on this machine had to wait for a processor or
      *     the disk
-     * @param isMachineUsual whether these two are as the product takes them to be
+     * @param isHostResponsive whether these two are as the product takes them to be
      */
     public record Stall(
-            Loss loss,
+            LeaderFault fault,
             Duration renewal,
             Duration write,
             Duration fsync,
             Duration longestWait,
-            boolean isMachineUsual) {
+            boolean isHostResponsive) {
         public Duration worst() {
             return renewal.compareTo(write) > 0 ? renewal : write;
         }
     }
 
     /**
-     * @param said the newest lines of the voters' logs
+     * @param recentLogLines the newest lines of the voters' logs
      */
-    public record Report(List<Stall> stalls, List<String> said) {}
+    public record Report(List<Stall> stalls, List<String> recentLogLines) {}
 
-    private static final Duration AFTER = Duration.ofMillis(4000);
+    private static final Duration FAULT_DURATION = Duration.ofMillis(4000);
 
     private ElectionStalls() {}
 
     /**
      * @param rounds of each kind of loss
      */
-    public static Report measure(int rounds, Duration electionMin, Duration electionMax)
+    public static Report measure(int rounds, Duration minElectionTimeout, Duration maxElectionTimeout)
             throws IOException {
-        var folder = Files.createTempDirectory("belay-stalls");
+        var directory = Files.createTempDirectory("belay-stalls");
         var stalls = new ArrayList<Stall>();
-        try (var waits = new MachineWaits(folder);
-                var lab = new VoterLab(folder, 3, electionMin, electionMax)) {
+        try (var hostMonitor = new HostLatencyMonitor(directory);
+                var lab = new VoterLab(directory, 3, minElectionTimeout, maxElectionTimeout)) {
             for (int round = 0; round < 2 * rounds; round++) {
-                stalls.add(lose(lab, waits, round % 2 == 0 ? Loss.KILLED : Loss.SILENT));
+                stalls.add(measureStall(lab, hostMonitor, round % 2 == 0 ? LeaderFault.KILLED : LeaderFault.SILENT));
             }
-            return new Report(stalls, lab.said());
+            return new Report(stalls, lab.recentLogLines());
         }
     }
 
-    private static Stall lose(VoterLab lab, MachineWaits waits, Loss loss) {
-        var leader = lab.calmLeader();
-        long at = System.nanoTime();
-        switch (loss) {
+    private static Stall measureStall(VoterLab lab, HostLatencyMonitor hostMonitor, LeaderFault fault) {
+        var leader = lab.awaitStableLeader();
+        long startNanos = System.nanoTime();
+        switch (fault) {
             case KILLED -> lab.kill(leader);
-            case SILENT -> lab.cut(leader);
+            case SILENT -> lab.isolate(leader);
         }
-        VoterLab.pause(AFTER);
-        long until = System.nanoTime();
-        switch (loss) {
+        VoterLab.sleep(FAULT_DURATION);
+        long endNanos = System.nanoTime();
+        switch (fault) {
             case KILLED -> lab.start(leader);
             case SILENT -> lab.heal(leader);
         }
-        var machine = waits.between(at, until);
+        var hostLatency = hostMonitor.latencyBetween(startNanos, endNanos);
         return new Stall(
-                loss,
-                longest(lab, leader, "renewed", at, until),
-                longest(lab, leader, "wrote", at, until),
-                machine.fsync(),
-                machine.longest(),
-                machine.areUsual());
+                fault,
+                maxLatency(lab, leader, "renewed", startNanos, endNanos),
+                maxLatency(lab, leader, "wrote", startNanos, endNanos),
+                hostLatency.fsync(),
+                hostLatency.longestWait(),
+                hostLatency.isWithinLimits());
     }
 
-    private static Duration longest(VoterLab lab, String lost, String what, long from, long until) {
-        var met =
+    private static Duration maxLatency(VoterLab lab, String failedLeader, String operation, long startNanos, long endNanos) {
+        var requestsDuringFault =
                 lab.requests().stream()
-                        .filter(request -> !request.voter().equals(lost))
-                        .filter(request -> request.what().equals(what))
+                        .filter(request -> !request.voter().equals(failedLeader))
+                        .filter(request -> request.operation().equals(operation))
                         .filter(request ->
-                                request.asked() + request.took() > from && request.asked() < until)
+                                request.sentAt() + request.latency() > startNanos && request.sentAt() < endNanos)
                         .toList();
-        for (var voter : lab.names()) {
-            if (!voter.equals(lost)
-                    && met.stream().noneMatch(r -> r.voter().equals(voter) && r.asked() > from)) {
+        for (var voter : lab.voterNames()) {
+            if (!voter.equals(failedLeader)
+                    && requestsDuringFault.stream().noneMatch(request -> request.voter().equals(voter) && request.sentAt() > startNanos)) {
                 // No answer of this voter came back at all.
-                return AFTER;
+                return FAULT_DURATION;
             }
         }
-        return met.stream()
-                .map(request -> Duration.ofNanos(request.took()))
+        return requestsDuringFault.stream()
+                .map(request -> Duration.ofNanos(request.latency()))
                 .max(Duration::compareTo)
-                .orElse(AFTER);
+                .orElse(FAULT_DURATION);
     }
 
     /**
@@ -115,15 +115,15 @@ public final class ElectionStalls {
      */
     public static void main(String[] arguments) throws IOException {
         int rounds = arguments.length > 0 ? Integer.parseInt(arguments[0]) : 10;
-        long min = arguments.length > 1 ? Long.parseLong(arguments[1]) : 200;
-        long max = arguments.length > 2 ? Long.parseLong(arguments[2]) : 400;
-        var stalls = measure(rounds, Duration.ofMillis(min), Duration.ofMillis(max)).stalls();
+        long minTimeoutMillis = arguments.length > 1 ? Long.parseLong(arguments[1]) : 200;
+        long maxTimeoutMillis = arguments.length > 2 ? Long.parseLong(arguments[2]) : 400;
+        var stalls = measure(rounds, Duration.ofMillis(minTimeoutMillis), Duration.ofMillis(maxTimeoutMillis)).stalls();
         System.out.println("loss    renewal ms  write ms  bare fsync ms  longest wait ms");
         for (var stall : stalls) {
             System.out.printf(
                     Locale.ROOT,
                     "%-7s %10d %9d %14.1f %16d%n",
-                    stall.loss().name().toLowerCase(Locale.ROOT),
+                    stall.fault().name().toLowerCase(Locale.ROOT),
                     stall.renewal().toMillis(),
                     stall.write().toMillis(),
                     stall.fsync().toNanos() / 1e6,

@@ -20,20 +20,20 @@ public enum EsxiSnapshot {
     SE_SPARSE("seSparse", 4096, Long.BYTES);
 
     /** The unit in which a snapshot is changed. */
-    public static final int BLOCK = 4096;
+    public static final int BLOCK_BYTES = 4096;
 
-    private static final int SECTOR = 512;
-    private static final int PER_TABLE = 4096;
-    private static final int DIRECTORY = 2048;
+    private static final int SECTOR_BYTES = 512;
+    private static final int ENTRIES_PER_TABLE = 4096;
+    private static final int DIRECTORY_OFFSET = 2048;
 
     private final String type;
-    private final int grain;
-    private final int entry;
+    private final int grainBytes;
+    private final int entryBytes;
 
-    EsxiSnapshot(String type, int grain, int entry) {
+    EsxiSnapshot(String type, int grainBytes, int entryBytes) {
         this.type = type;
-        this.grain = grain;
-        this.entry = entry;
+        this.grainBytes = grainBytes;
+        this.entryBytes = entryBytes;
     }
 
     public String type() {
@@ -41,18 +41,18 @@ public enum EsxiSnapshot {
     }
 
     /** Describes the existing {@code base-flat.vmdk}, and returns the .vmx file of its VM. */
-    public static Path base(Path directory, long size) throws IOException {
-        return describe(directory, "base", "vmfs", "parentCID=ffffffff", size, "base-flat.vmdk");
+    public static Path writeBaseDescriptor(Path directory, long size) throws IOException {
+        return writeDescriptor(directory, "base", "vmfs", "parentCID=ffffffff", size, "base-flat.vmdk");
     }
 
-    private static Path describe(
-            Path directory, String name, String kind, String parent, long size, String data)
+    private static Path writeDescriptor(
+            Path directory, String name, String createType, String parentLines, long size, String dataFileName)
             throws IOException {
         Files.writeString(
                 directory.resolve(name + ".vmdk"),
                 "# Disk DescriptorFile\nversion=1\nCID=1\n%s\ncreateType=\"%s\"\nRW %d %s \"%s\"\n"
                         .formatted(
-                                parent, kind, size / SECTOR, kind.toUpperCase(Locale.ROOT), data));
+                                parentLines, createType, size / SECTOR_BYTES, createType.toUpperCase(Locale.ROOT), dataFileName));
         return Files.writeString(
                 directory.resolve(name + ".vmx"),
                 "guestOS=debian12-64\nmemSize=128\nscsi0:0.present=TRUE\nscsi0:0.fileName=%s.vmdk\n"
@@ -67,78 +67,78 @@ public enum EsxiSnapshot {
      */
     public Path write(Path directory, String parent, long size, Map<Long, byte[]> blocks)
             throws IOException {
-        boolean se = this == SE_SPARSE;
-        int count = Math.toIntExact(Math.ceilDiv(size, (long) grain * PER_TABLE));
-        int tables = DIRECTORY + Math.ceilDiv(count * entry, SECTOR) * SECTOR;
-        int grains = Math.toIntExact(tables + (long) count * PER_TABLE * entry);
-        var data = type + "-delta.vmdk";
-        Files.deleteIfExists(directory.resolve(data));
+        boolean isSeSparse = this == SE_SPARSE;
+        int tableCount = Math.toIntExact(Math.ceilDiv(size, (long) grainBytes * ENTRIES_PER_TABLE));
+        int tablesOffset = DIRECTORY_OFFSET + Math.ceilDiv(tableCount * entryBytes, SECTOR_BYTES) * SECTOR_BYTES;
+        int grainsOffset = Math.toIntExact(tablesOffset + (long) tableCount * ENTRIES_PER_TABLE * entryBytes);
+        var dataFileName = type + "-delta.vmdk";
+        Files.deleteIfExists(directory.resolve(dataFileName));
         try (var file =
                 FileChannel.open(
-                        directory.resolve(data),
+                        directory.resolve(dataFileName),
                         StandardOpenOption.CREATE,
                         StandardOpenOption.READ,
                         StandardOpenOption.WRITE)) {
-            var head =
-                    file.map(FileChannel.MapMode.READ_WRITE, 0, grains)
+            var metadata =
+                    file.map(FileChannel.MapMode.READ_WRITE, 0, grainsOffset)
                             .order(ByteOrder.LITTLE_ENDIAN);
-            if (se) {
-                head.putLong(0xcafebabeL)
+            if (isSeSparse) {
+                metadata.putLong(0xcafebabeL)
                         .putLong(0x2_0000_0001L)
-                        .putLong(size / SECTOR)
+                        .putLong(size / SECTOR_BYTES)
                         .putLong(8)
                         .putLong(64);
-                head.putLong(80, 1).putLong(SECTOR, 0xcafecafeL);
-                head.putLong(128, DIRECTORY / SECTOR).putLong(136, (tables - DIRECTORY) / SECTOR);
-                head.putLong(144, tables / SECTOR).putLong(192, grains / SECTOR);
+                metadata.putLong(80, 1).putLong(SECTOR_BYTES, 0xcafecafeL);
+                metadata.putLong(128, DIRECTORY_OFFSET / SECTOR_BYTES).putLong(136, (tablesOffset - DIRECTORY_OFFSET) / SECTOR_BYTES);
+                metadata.putLong(144, tablesOffset / SECTOR_BYTES).putLong(192, grainsOffset / SECTOR_BYTES);
             } else {
-                head.putInt(0x44574f43).putInt(1).putInt(3).putInt((int) (size / SECTOR));
-                head.putInt(1).putInt(DIRECTORY / SECTOR).putInt(count);
+                metadata.putInt(0x44574f43).putInt(1).putInt(3).putInt((int) (size / SECTOR_BYTES));
+                metadata.putInt(1).putInt(DIRECTORY_OFFSET / SECTOR_BYTES).putInt(tableCount);
             }
-            long next = 0;
+            long nextBlock = 0;
             for (var block : blocks.entrySet()) {
-                int index = (int) (block.getKey() / grain);
-                int table = index / PER_TABLE;
-                if (se) {
-                    boolean zero = Arrays.equals(block.getValue(), new byte[BLOCK]);
-                    head.putLong(DIRECTORY + table * entry, (1L << 60) | table);
-                    head.putLong(
-                            tables + index * entry,
-                            zero ? 2L << 60 : (3L << 60) | ((next & 0xfff) << 48) | (next >> 12));
+                int grainIndex = (int) (block.getKey() / grainBytes);
+                int tableIndex = grainIndex / ENTRIES_PER_TABLE;
+                if (isSeSparse) {
+                    boolean isAllZeros = Arrays.equals(block.getValue(), new byte[BLOCK_BYTES]);
+                    metadata.putLong(DIRECTORY_OFFSET + tableIndex * entryBytes, (1L << 60) | tableIndex);
+                    metadata.putLong(
+                            tablesOffset + grainIndex * entryBytes,
+                            isAllZeros ? 2L << 60 : (3L << 60) | ((nextBlock & 0xfff) << 48) | (nextBlock >> 12));
                 } else {
-                    head.putInt(
-                            DIRECTORY + table * entry,
-                            (tables + table * PER_TABLE * entry) / SECTOR);
-                    for (int k = 0; k < BLOCK / grain; k++) {
-                        head.putInt(
-                                tables + (index + k) * entry,
-                                (int) ((grains + next * BLOCK) / SECTOR) + k);
+                    metadata.putInt(
+                            DIRECTORY_OFFSET + tableIndex * entryBytes,
+                            (tablesOffset + tableIndex * ENTRIES_PER_TABLE * entryBytes) / SECTOR_BYTES);
+                    for (int k = 0; k < BLOCK_BYTES / grainBytes; k++) {
+                        metadata.putInt(
+                                tablesOffset + (grainIndex + k) * entryBytes,
+                                (int) ((grainsOffset + nextBlock * BLOCK_BYTES) / SECTOR_BYTES) + k);
                     }
                 }
-                file.write(ByteBuffer.wrap(block.getValue()), grains + next++ * BLOCK);
+                file.write(ByteBuffer.wrap(block.getValue()), grainsOffset + nextBlock++ * BLOCK_BYTES);
             }
         }
-        return describe(
+        return writeDescriptor(
                 directory,
                 type,
                 type,
                 "parentCID=1\nparentFileNameHint=\"%s.vmdk\"".formatted(parent),
                 size,
-                data);
+                dataFileName);
     }
 
     /**
      * Returns about this many changed blocks, in scattered runs of 4 to 128 KiB. Some are zeros.
      */
-    public static Map<Long, byte[]> changes(Random random, long size, long count) {
-        var contents = new byte[50][BLOCK];
+    public static Map<Long, byte[]> randomChanges(Random random, long size, long count) {
+        var contents = new byte[50][BLOCK_BYTES];
         Stream.of(contents).skip(2).forEach(random::nextBytes);
         var blocks = new LinkedHashMap<Long, byte[]>();
         while (blocks.size() < count) {
-            long start = random.nextLong(size / BLOCK);
-            long end = Math.min(size / BLOCK, start + random.nextInt(1, 33));
+            long start = random.nextLong(size / BLOCK_BYTES);
+            long end = Math.min(size / BLOCK_BYTES, start + random.nextInt(1, 33));
             for (long block = start; block < end; block++) {
-                blocks.put(block * BLOCK, contents[random.nextInt(contents.length)]);
+                blocks.put(block * BLOCK_BYTES, contents[random.nextInt(contents.length)]);
             }
         }
         return blocks;

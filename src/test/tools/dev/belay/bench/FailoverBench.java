@@ -1,6 +1,6 @@
 package dev.belay.bench;
 
-import dev.belay.lab.Elapsed;
+import dev.belay.lab.TimedProgress;
 import dev.belay.lab.LabException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,40 +25,40 @@ import picocli.CommandLine.Spec;
             "lockstep-pause, component, mirrored-write, maintenance, load, rest, start, journal."
         })
 final class FailoverBench implements Callable<Integer> {
-    private static final List<Benchmark> ALL =
+    private static final List<Benchmark> BENCHMARKS =
             List.of(
-                    new Benchmark("start", "lab up", Quiet::start),
-                    new Benchmark("rest", "idle nodes", Quiet::rest),
-                    new Benchmark("qemu", "QEMU killed", ProcessLoss::qemu),
-                    new Benchmark("node", "node process killed", ProcessLoss::node),
-                    new Benchmark("server", "power cut", ServerLoss::powerCut),
+                    new Benchmark("start", "lab up", HealthyClusterBenchmark::measureStartup),
+                    new Benchmark("rest", "idle nodes", HealthyClusterBenchmark::measureIdle),
+                    new Benchmark("qemu", "QEMU killed", ProcessCrashBenchmark::measureQemuCrash),
+                    new Benchmark("node", "node process killed", ProcessCrashBenchmark::measureNodeCrash),
+                    new Benchmark("server", "power cut", ServerFailureBenchmark::measurePowerCut),
                     new Benchmark(
                             "server-fenced",
                             "power cut, with fence agent",
-                            ServerLoss::powerCutFenced),
-                    new Benchmark("processes", "all processes killed", ServerLoss::processes),
+                            ServerFailureBenchmark::measurePowerCutWithFenceAgent),
+                    new Benchmark("processes", "all processes killed", ServerFailureBenchmark::measureProcessKill),
                     new Benchmark(
                             "processes-fenced",
                             "all processes killed, with fence agent",
-                            ServerLoss::processesFenced),
-                    new Benchmark("client", "power cut, seen by a client", ServerLoss::client),
-                    lockstep("lockstep", LockstepFault.QEMU),
-                    lockstep("lockstep-processes", LockstepFault.PROCESSES),
-                    lockstep("lockstep-server", LockstepFault.POWER_CUT),
+                            ServerFailureBenchmark::measureProcessKillWithFenceAgent),
+                    new Benchmark("client", "power cut, seen by a client", ServerFailureBenchmark::measureClientDowntime),
+                    lockstepBenchmark("lockstep", LockstepFault.QEMU_KILLED),
+                    lockstepBenchmark("lockstep-processes", LockstepFault.ALL_PROCESSES_KILLED),
+                    lockstepBenchmark("lockstep-server", LockstepFault.POWER_CUT),
                     new Benchmark(
                             "lockstep-server-led",
                             "in lockstep: power cut on the primary's server while it is the Raft leader",
-                            LockstepLoss.ofTheLeader(LockstepFault.POWER_CUT)),
-                    lockstep("lockstep-cut", LockstepFault.CUT),
-                    lockstep("lockstep-pause", LockstepFault.PAUSE),
-                    new Benchmark("component", "disk or uplink failure", PartLoss::figures),
+                            LockstepFailoverBenchmark.onRaftLeader(LockstepFault.POWER_CUT)),
+                    lockstepBenchmark("lockstep-cut", LockstepFault.NETWORK_PARTITION),
+                    lockstepBenchmark("lockstep-pause", LockstepFault.SERVER_PAUSED),
+                    new Benchmark("component", "disk or uplink failure", ComponentFailureBenchmark::measure),
                     new Benchmark(
                             "mirrored-write",
                             "write latency with and without mirroring",
-                            PartLoss::cost),
-                    new Benchmark("maintenance", "server evacuation", ServerEmptied::figures),
-                    new Benchmark("journal", "cluster log write", JournalBench::figures),
-                    new Benchmark("load", "two busy cores", Quiet::load));
+                            ComponentFailureBenchmark::measureMirroringOverhead),
+                    new Benchmark("maintenance", "server evacuation", EvacuationBenchmark::measure),
+                    new Benchmark("journal", "cluster log write", JournalBench::metrics),
+                    new Benchmark("load", "two busy cores", HealthyClusterBenchmark::measureUnderLoad));
 
     @Option(
             names = "--runs",
@@ -72,60 +72,60 @@ final class FailoverBench implements Callable<Integer> {
             paramLabel = "N",
             defaultValue = "10",
             description = "Duration of the CPU load test (default: ${DEFAULT-VALUE}).")
-    private int minutes;
+    private int loadMinutes;
 
     @Option(
             names = "--only",
             paramLabel = "NAME",
             split = ",",
             description = "Comma-separated list of benchmarks to run.")
-    private List<String> only = List.of();
+    private List<String> selectedNames = List.of();
 
     @Option(names = "--json", description = "Print the results as JSON, including all samples.")
     private boolean json;
 
     @Spec private CommandSpec spec = CommandSpec.create();
 
-    private static Benchmark lockstep(String name, LockstepFault fault) {
-        return new Benchmark(name, "in lockstep: " + fault.words(), LockstepLoss.of(fault));
+    private static Benchmark lockstepBenchmark(String name, LockstepFault fault) {
+        return new Benchmark(name, "in lockstep: " + fault.description(), LockstepFailoverBenchmark.of(fault));
     }
 
     @Override
     public Integer call() {
-        if (runs < 1 || minutes < 1) {
+        if (runs < 1 || loadMinutes < 1) {
             throw new ParameterException(
                     spec.commandLine(), "--runs and --minutes must be at least 1");
         }
-        var chosen = chosen();
-        var plan = new Benchmark.Plan(runs, Duration.ofMinutes(minutes), new Elapsed(System.err));
-        var figures = new ArrayList<Figure>();
+        var selected = selectedBenchmarks();
+        var plan = new Benchmark.Plan(runs, Duration.ofMinutes(loadMinutes), new TimedProgress(System.err));
+        var metrics = new ArrayList<Metric>();
         var failed = false;
-        for (var benchmark : chosen) {
-            plan.progress().say("--- " + benchmark.name() + ": " + benchmark.what());
+        for (var benchmark : selected) {
+            plan.progress().report("--- " + benchmark.name() + ": " + benchmark.description());
             try {
-                figures.addAll(benchmark.measurement().take(plan));
+                metrics.addAll(benchmark.measurement().measure(plan));
             } catch (LabException e) {
                 // The others may still tell something.
                 failed = true;
-                plan.progress().say(benchmark.name() + " FAILED: " + e.getMessage());
+                plan.progress().report(benchmark.name() + " FAILED: " + e.getMessage());
             }
         }
         var out = spec.commandLine().getOut();
-        out.println(json ? Figures.json(figures) : Figures.table(figures));
+        out.println(json ? MetricFormatter.json(metrics) : MetricFormatter.table(metrics));
         out.flush();
         return failed ? 1 : 0;
     }
 
-    private List<Benchmark> chosen() {
-        var names = ALL.stream().map(Benchmark::name).collect(Collectors.toSet());
-        for (var name : only) {
+    private List<Benchmark> selectedBenchmarks() {
+        var names = BENCHMARKS.stream().map(Benchmark::name).collect(Collectors.toSet());
+        for (var name : selectedNames) {
             if (!names.contains(name)) {
                 throw new ParameterException(
                         spec.commandLine(), "unknown benchmark '" + name + "'");
             }
         }
-        return ALL.stream()
-                .filter(benchmark -> only.isEmpty() || only.contains(benchmark.name()))
+        return BENCHMARKS.stream()
+                .filter(benchmark -> selectedNames.isEmpty() || selectedNames.contains(benchmark.name()))
                 .toList();
     }
 }

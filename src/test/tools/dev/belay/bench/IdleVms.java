@@ -4,14 +4,14 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.input.Mappers;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.Predicate;
 
 /** VMs with one mirrored disk and nothing to boot, so that only their syncs load the machine. */
 record IdleVms(Lab lab) {
-    private static final Duration PATIENCE = Duration.ofMinutes(30);
+    private static final Duration TIMEOUT = Duration.ofMinutes(30);
     private static final long POLL_MILLIS = 250;
 
     void create(String name, long diskMib) {
@@ -22,18 +22,18 @@ record IdleVms(Lab lab) {
                 .put("name", "data")
                 .put("kind", "mirrored")
                 .put("sizeMiB", diskMib);
-        lab.vm(name, _ -> spec);
+        lab.createVm(name, _ -> spec);
     }
 
-    Path disk(String server, String vm) {
-        return lab.disks(server).resolve("legs").resolve(vm).resolve("data.raw");
+    Path diskFile(String server, String vm) {
+        return lab.disksDirectory(server).resolve("legs").resolve(vm).resolve("data.raw");
     }
 
     void awaitProtected(int count) {
         await(count, "be protected", vm -> vm.path("protection").asText().equals("PROTECTED"));
     }
 
-    void awaitAloneOn(String server, int count) {
+    void awaitUnmirroredOn(String server, int count) {
         await(
                 count,
                 "run alone on " + server,
@@ -43,13 +43,13 @@ record IdleVms(Lab lab) {
                                 && vm.path("secondary").isNull());
     }
 
-    private void await(int count, String what, Predicate<JsonNode> condition) {
-        if (!Waiting.until(PATIENCE, POLL_MILLIS, () -> matching(condition) == count)) {
-            throw new LabException("timed out waiting for %d VMs to %s".formatted(count, what));
+    private void await(int count, String description, Predicate<JsonNode> condition) {
+        if (!Await.until(TIMEOUT, POLL_MILLIS, () -> countMatching(condition) == count)) {
+            throw new LabException("timed out waiting for %d VMs to %s".formatted(count, description));
         }
     }
 
-    private long matching(Predicate<JsonNode> condition) {
+    private long countMatching(Predicate<JsonNode> condition) {
         return lab.get("/api/v1/vms").orElseThrow().valueStream().filter(condition).count();
     }
 }

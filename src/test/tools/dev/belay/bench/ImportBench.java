@@ -28,7 +28,7 @@ import picocli.CommandLine.Option;
         description =
                 "Compare vm import with qemu-img convert, and watch the node's memory. Needs three times the disk's size in free space.")
 final class ImportBench implements Callable<Integer> {
-    private static final Duration LIMIT = Duration.ofHours(1);
+    private static final Duration TIMEOUT = Duration.ofHours(1);
 
     @Option(names = "--gib", description = "Size of the disk, which is full of data. Default: 10")
     private int gib = 10;
@@ -45,60 +45,60 @@ final class ImportBench implements Callable<Integer> {
     public Integer call() throws IOException {
         try (var lab = Lab.up(LabOptions.of("importbench", 2, 1).boundToThisProcess())) {
             var server = lab.servers().getFirst();
-            long node =
+            long nodePid =
                     lab.status().nodes().stream()
-                            .filter(one -> one.name().equals(server))
+                            .filter(status -> status.name().equals(server))
                             .findFirst()
                             .orElseThrow()
-                            .jvm()
+                            .jvmPid()
                             .orElseThrow();
-            var source = Files.createDirectories(lab.sharedFolder().resolve("export"));
+            var exportDirectory = Files.createDirectories(lab.sharedDirectory().resolve("export"));
             if (snapshot) {
-                writeRaw(source.resolve("base-flat.vmdk"));
+                writeRaw(exportDirectory.resolve("base-flat.vmdk"));
                 System.out.println(
                         SnapshotImportBench.run(
-                                source, runs, (vmx, name) -> timeImport(lab, server, vmx, name)));
+                                exportDirectory, runs, (vmx, name) -> timeImport(lab, server, vmx, name)));
                 return 0;
             }
             System.err.printf("writing a VHDX with %d GiB of data%n", gib);
-            var vhdx = writeDisk(source);
-            var conf =
+            var vhdx = writeVhdx(exportDirectory);
+            var vmConfig =
                     Files.writeString(
-                            source.resolve("1.conf"),
+                            exportDirectory.resolve("1.conf"),
                             "ostype: l26\nmemory: 128\nsata0: %s\n".formatted(vhdx));
-            var copy = lab.disks(server).resolve("baseline.raw");
+            var baselineOutput = lab.disksDirectory(server).resolve("baseline.raw");
             var rows = new ArrayList<List<String>>();
             for (int run = 1; run <= runs; run++) {
                 System.err.printf("run %d of %d%n", run, runs);
                 // An import is durable when it ends, so the baseline is flushed, too.
-                double baseline =
-                        seconds(() ->
-                                img(
+                double baselineSeconds =
+                        measureSeconds(() ->
+                                runQemuImg(
                                         "convert",
                                         "-t",
                                         "writeback",
                                         "-O",
                                         "raw",
                                         vhdx.toString(),
-                                        copy.toString()));
-                Files.delete(copy);
+                                        baselineOutput.toString()));
+                Files.delete(baselineOutput);
                 var name = "vm" + run;
-                double before = Quiet.residentMib(node);
-                double imported = timeImport(lab, server, conf, name);
-                double after = Quiet.residentMib(node);
+                double memoryBeforeMib = HealthyClusterBenchmark.residentMib(nodePid);
+                double importSeconds = timeImport(lab, server, vmConfig, name);
+                double memoryAfterMib = HealthyClusterBenchmark.residentMib(nodePid);
                 rows.add(
                         Stream.of(
                                         (double) run,
-                                        baseline,
-                                        imported,
-                                        imported / baseline,
-                                        before,
-                                        after)
-                                .map(Columns::number)
+                                        baselineSeconds,
+                                        importSeconds,
+                                        importSeconds / baselineSeconds,
+                                        memoryBeforeMib,
+                                        memoryAfterMib)
+                                .map(ColumnFormatter::formatNumber)
                                 .toList());
             }
             System.out.println(
-                    Columns.text(
+                    ColumnFormatter.formatTable(
                             0,
                             List.of(
                                     "run",
@@ -112,11 +112,11 @@ final class ImportBench implements Callable<Integer> {
         return 0;
     }
 
-    private static double timeImport(Lab lab, String server, Path description, String name)
+    private static double timeImport(Lab lab, String server, Path vmConfig, String name)
             throws IOException {
-        double seconds = seconds(() -> importVm(lab, server, description, name));
+        double seconds = measureSeconds(() -> importVm(lab, server, vmConfig, name));
         lab.delete("/api/v1/vms/" + name + "?force=true");
-        Directories.delete(lab.disks(server).resolve("imports"));
+        Directories.delete(lab.disksDirectory(server).resolve("imports"));
         return seconds;
     }
 
@@ -130,47 +130,47 @@ final class ImportBench implements Callable<Integer> {
         }
     }
 
-    private Path writeDisk(Path directory) throws IOException {
+    private Path writeVhdx(Path directory) throws IOException {
         var raw = directory.resolve("disk.raw");
         writeRaw(raw);
         var vhdx = directory.resolve("disk.vhdx");
-        img("convert", "-f", "raw", "-O", "vhdx", raw.toString(), vhdx.toString());
+        runQemuImg("convert", "-f", "raw", "-O", "vhdx", raw.toString(), vhdx.toString());
         Files.delete(raw);
         return vhdx;
     }
 
-    private static void importVm(Lab lab, String server, Path conf, String name) {
+    private static void importVm(Lab lab, String server, Path vmConfig, String name) {
         var request =
                 HttpRequest.newBuilder(lab.api(server).resolve("/api/v1/imports"))
                         .header("Content-Type", "application/json")
                         .POST(
                                 BodyPublishers.ofString(
                                         "{\"path\": \"%s\", \"name\": \"%s\"}"
-                                                .formatted(conf, name)))
+                                                .formatted(vmConfig, name)))
                         .build();
         try (var client = HttpClient.newHttpClient()) {
-            var lines = client.sendAsync(request, BodyHandlers.ofString()).join().body();
-            if (!lines.contains("\"done\":true")) {
-                throw new LabException("the import failed: " + lines);
+            var responseBody = client.sendAsync(request, BodyHandlers.ofString()).join().body();
+            if (!responseBody.contains("\"done\":true")) {
+                throw new LabException("the import failed: " + responseBody);
             }
         }
     }
 
-    static double seconds(Runnable work) {
-        Tool.run(LIMIT, List.of("sync"));
-        long begun = System.nanoTime();
+    static double measureSeconds(Runnable work) {
+        Tool.run(TIMEOUT, List.of("sync"));
+        long startNanos = System.nanoTime();
         work.run();
-        return (System.nanoTime() - begun) / 1e9;
+        return (System.nanoTime() - startNanos) / 1e9;
     }
 
-    static void img(String... words) {
+    static void runQemuImg(String... args) {
         var result =
                 Tool.run(
-                        LIMIT,
-                        Stream.concat(Stream.of(System.getenv("BELAY_QEMU_IMG")), Stream.of(words))
+                        TIMEOUT,
+                        Stream.concat(Stream.of(System.getenv("BELAY_QEMU_IMG")), Stream.of(args))
                                 .toList());
-        if (!result.ok()) {
-            throw new LabException("qemu-img failed: " + result.complaint());
+        if (!result.isSuccess()) {
+            throw new LabException("qemu-img failed: " + result.errorMessage());
         }
     }
 }

@@ -38,16 +38,16 @@ import org.apache.pekko.persistence.typed.javadsl.EventSourcedBehavior;
  * folder and a log of its own on the same disk, beside a bare fsync on that disk.
  */
 public final class JournalBench {
-    private static final int WARM_UP = 300;
-    private static final int MEASURED = 1000;
+    private static final int WARM_UP_EVENTS = 300;
+    private static final int MEASURED_EVENTS = 1000;
     private static final int EVENT_BYTES = 300;
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /** Half of them took at most {@code median}, 99 of a hundred at most {@code p99}. */
-    public record Times(Duration median, Duration p99, Duration longest, List<Duration> all) {
-        private static Times of(List<Duration> all) {
-            var sorted = all.stream().sorted().toList();
-            return new Times(
+    public record Latencies(Duration median, Duration p99, Duration max, List<Duration> samples) {
+        private static Latencies of(List<Duration> samples) {
+            var sorted = samples.stream().sorted().toList();
+            return new Latencies(
                     sorted.get(sorted.size() / 2),
                     sorted.get(sorted.size() * 99 / 100),
                     sorted.getLast(),
@@ -60,55 +60,55 @@ public final class JournalBench {
      *     follower's node
      * @param fsync how long those of a file took to which as many bytes were added
      */
-    public record Report(int voters, int events, Times writes, Times fsync) {}
+    public record Report(int voters, int events, Latencies writes, Latencies fsync) {}
 
     private JournalBench() {}
 
-    static List<Figure> figures(Benchmark.Plan plan) {
-        plan.progress().say("writing %d events sequentially".formatted(MEASURED));
+    static List<Metric> metrics(Benchmark.Plan plan) {
+        plan.progress().report("writing %d events sequentially".formatted(MEASURED_EVENTS));
         try {
-            var report = report();
+            var report = run();
             return List.of(
-                    figure("a journal write, three voters on this disk", report.writes()),
-                    figure("... beside it: a bare fsync on this disk", report.fsync()));
+                    metric("a journal write, three voters on this disk", report.writes()),
+                    metric("... beside it: a bare fsync on this disk", report.fsync()));
         } catch (Exception e) {
             throw new LabException("cannot benchmark the cluster log: " + e.getMessage(), e);
         }
     }
 
-    private static Figure figure(String what, Times times) {
-        return Figure.of(what, "ms", times.all().stream().map(JournalBench::millis).toList());
+    private static Metric metric(String label, Latencies latencies) {
+        return Metric.of(label, "ms", latencies.samples().stream().map(JournalBench::millis).toList());
     }
 
     /** Measures on the disk of the folder for temporary files. Takes about half a minute. */
-    public static Report report() throws Exception {
-        var folder = Files.createTempDirectory("belay-journal-bench");
+    public static Report run() throws Exception {
+        var directory = Files.createTempDirectory("belay-journal-bench");
         try {
-            return report(folder);
+            return run(directory);
         } finally {
-            delete(folder);
+            delete(directory);
         }
     }
 
     /** Measures on the disk of this folder, which has to exist. */
-    public static Report report(Path folder) throws Exception {
-        var fsync = fsync(folder.resolve("fsync"));
-        var addresses = addresses(List.of("a", "b", "c"));
+    public static Report run(Path directory) throws Exception {
+        var fsync = measureFsync(directory.resolve("fsync"));
+        var addresses = allocateAddresses(List.of("a", "b", "c"));
         var journals = new ArrayList<RaftJournal>();
         try {
             for (var name : addresses.keySet()) {
                 journals.add(
                         RaftJournal.start(
-                                JournalSettings.of(name, addresses, folder.resolve(name)),
-                                why -> System.err.println(name + " stopped: " + why)));
+                                JournalSettings.of(name, addresses, directory.resolve(name)),
+                                reason -> System.err.println(name + " stopped: " + reason)));
             }
-            return new Report(addresses.size(), MEASURED, writes(follower(journals)), fsync);
+            return new Report(addresses.size(), MEASURED_EVENTS, measureWrites(awaitFollower(journals)), fsync);
         } finally {
             journals.forEach(RaftJournal::close);
         }
     }
 
-    private static Map<String, String> addresses(List<String> names) throws IOException {
+    private static Map<String, String> allocateAddresses(List<String> names) throws IOException {
         var addresses = new LinkedHashMap<String, String>();
         var sockets = new ArrayList<ServerSocket>();
         for (var name : names) {
@@ -122,7 +122,7 @@ public final class JournalBench {
         return addresses;
     }
 
-    private static RaftJournal follower(List<RaftJournal> journals) {
+    private static RaftJournal awaitFollower(List<RaftJournal> journals) {
         VoterLab.awaitTrue(
                 () -> "a leader", () -> journals.stream().anyMatch(RaftJournal::isLeader));
         return journals.stream()
@@ -131,10 +131,10 @@ public final class JournalBench {
                 .orElse(journals.getFirst());
     }
 
-    private record Store(String event, ActorRef<Done> replyTo) {}
+    private record PersistEvent(String event, ActorRef<Done> replyTo) {}
 
     /** Stores what it is told, and nothing else. */
-    private static final class Writer extends EventSourcedBehavior<Store, String, Integer> {
+    private static final class Writer extends EventSourcedBehavior<PersistEvent, String, Integer> {
         private Writer() {
             super(PersistenceId.of("vm", "journal-bench"));
         }
@@ -145,18 +145,18 @@ public final class JournalBench {
         }
 
         @Override
-        public CommandHandler<Store, String, Integer> commandHandler() {
-            return (_, store) ->
-                    Effect().persist(store.event()).thenReply(store.replyTo(), _ -> Done.done());
+        public CommandHandler<PersistEvent, String, Integer> commandHandler() {
+            return (_, command) ->
+                    Effect().persist(command.event()).thenReply(command.replyTo(), _ -> Done.done());
         }
 
         @Override
         public EventHandler<Integer, String> eventHandler() {
-            return (stored, _) -> stored + 1;
+            return (eventCount, _) -> eventCount + 1;
         }
     }
 
-    private static Times writes(RaftJournal journal) throws Exception {
+    private static Latencies measureWrites(RaftJournal journal) throws Exception {
         var config =
                 ConfigFactory.parseString(
                                 """
@@ -167,7 +167,7 @@ public final class JournalBench {
                                 pekko.coordinated-shutdown.run-by-jvm-shutdown-hook = off
                                 """)
                         .withFallback(ConfigFactory.load());
-        ActorSystem<Store> system =
+        ActorSystem<PersistEvent> system =
                 ActorSystem.create(
                         new Writer(),
                         "JournalBench",
@@ -176,18 +176,18 @@ public final class JournalBench {
         try {
             var event = "e".repeat(EVENT_BYTES);
             return measure(() ->
-                    AskPattern.<Store, Done>ask(
+                    AskPattern.<PersistEvent, Done>ask(
                                     system,
-                                    replyTo -> new Store(event, replyTo),
-                                    PATIENCE,
+                                    replyTo -> new PersistEvent(event, replyTo),
+                                    TIMEOUT,
                                     system.scheduler())
                             .toCompletableFuture()
-                            .get(PATIENCE.toSeconds(), TimeUnit.SECONDS));
+                            .get(TIMEOUT.toSeconds(), TimeUnit.SECONDS));
         } finally {
             system.terminate();
             system.getWhenTerminated()
                     .toCompletableFuture()
-                    .get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+                    .get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         }
     }
 
@@ -195,18 +195,18 @@ public final class JournalBench {
      * How long an fsync takes on the disk of this folder, in ms. It is of a file to which as much
      * is added as an event has.
      */
-    static List<Double> fsyncs(Path folder) {
-        var file = folder.resolve("fsync-" + ProcessHandle.current().pid());
+    static List<Double> measureFsyncMillis(Path directory) {
+        var file = directory.resolve("fsync-" + ProcessHandle.current().pid());
         try {
-            return fsync(file).all().stream().map(JournalBench::millis).toList();
+            return measureFsync(file).samples().stream().map(JournalBench::millis).toList();
         } catch (Exception e) {
-            throw new LabException("cannot measure an fsync in " + folder + ": " + e, e);
+            throw new LabException("cannot measure an fsync in " + directory + ": " + e, e);
         } finally {
             var _ = file.toFile().delete();
         }
     }
 
-    private static Times fsync(Path file) throws Exception {
+    private static Latencies measureFsync(Path file) throws Exception {
         try (var channel =
                 FileChannel.open(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
             return measure(() -> {
@@ -217,20 +217,20 @@ public final class JournalBench {
         }
     }
 
-    private static Times measure(Callable<?> step) throws Exception {
-        var times = new ArrayList<Duration>();
-        for (int i = 0; i < WARM_UP + MEASURED; i++) {
-            long began = System.nanoTime();
+    private static Latencies measure(Callable<?> step) throws Exception {
+        var latencies = new ArrayList<Duration>();
+        for (int i = 0; i < WARM_UP_EVENTS + MEASURED_EVENTS; i++) {
+            long startNanos = System.nanoTime();
             var _ = step.call();
-            if (i >= WARM_UP) {
-                times.add(Duration.ofNanos(System.nanoTime() - began));
+            if (i >= WARM_UP_EVENTS) {
+                latencies.add(Duration.ofNanos(System.nanoTime() - startNanos));
             }
         }
-        return Times.of(times);
+        return Latencies.of(latencies);
     }
 
-    private static void delete(Path folder) throws IOException {
-        try (var paths = Files.walk(folder)) {
+    private static void delete(Path directory) throws IOException {
+        try (var paths = Files.walk(directory)) {
             for (var path : paths.sorted(Comparator.reverseOrder()).toList()) {
                 Files.delete(path);
             }
@@ -241,7 +241,7 @@ public final class JournalBench {
      * @param arguments a folder on the disk to measure (of the temporary files)
      */
     public static void main(String[] arguments) throws Exception {
-        var report = arguments.length > 0 ? report(Path.of(arguments[0])) : report();
+        var report = arguments.length > 0 ? run(Path.of(arguments[0])) : run();
         System.out.printf(
                 "%d sequential events of %d bytes, %d voters%n",
                 report.events(), EVENT_BYTES, report.voters());
@@ -250,14 +250,14 @@ public final class JournalBench {
         print("bare fsync", report.fsync());
     }
 
-    private static void print(String what, Times times) {
+    private static void print(String label, Latencies latencies) {
         System.out.printf(
                 Locale.ROOT,
                 "%-13s %9.2f %9.2f %11.2f%n",
-                what,
-                millis(times.median()),
-                millis(times.p99()),
-                millis(times.longest()));
+                label,
+                millis(latencies.median()),
+                millis(latencies.p99()),
+                millis(latencies.max()));
     }
 
     private static double millis(Duration duration) {

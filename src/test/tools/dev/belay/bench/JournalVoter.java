@@ -23,8 +23,8 @@ import java.util.stream.Collectors;
  * </pre>
  */
 public final class JournalVoter {
-    static final Duration RENEW_EVERY = Duration.ofMillis(100);
-    private static final Duration BETWEEN_WRITES = Duration.ofMillis(20);
+    static final Duration RENEW_INTERVAL = Duration.ofMillis(100);
+    private static final Duration WRITE_INTERVAL = Duration.ofMillis(20);
 
     private final ServerName name;
     private final RaftJournal journal;
@@ -57,8 +57,8 @@ public final class JournalVoter {
                                 Duration.ofMillis(Long.parseLong(arguments[3])));
         return RaftJournal.start(
                 settings,
-                why -> {
-                    System.out.println("fatal " + why);
+                reason -> {
+                    System.out.println("fatal " + reason);
                     Runtime.getRuntime().halt(3);
                 });
     }
@@ -68,37 +68,37 @@ public final class JournalVoter {
         var _ =
                 timer.scheduleAtFixedRate(
                         () -> {
-                            tellLeader();
-                            tell("renewed", journal.renew(name, new Incarnation(1)));
+                            printLeaderChange();
+                            printLatency("renewed", journal.renew(name, new Incarnation(1)));
                         },
                         0,
-                        RENEW_EVERY.toMillis(),
+                        RENEW_INTERVAL.toMillis(),
                         TimeUnit.MILLISECONDS);
         var _ =
                 timer.scheduleWithFixedDelay(
                         () ->
-                                tell("wrote", journal.booted(name, UUID.randomUUID()))
+                                printLatency("wrote", journal.recordBoot(name, UUID.randomUUID()))
                                         .toCompletableFuture()
                                         .join(),
                         0,
-                        BETWEEN_WRITES.toMillis(),
+                        WRITE_INTERVAL.toMillis(),
                         TimeUnit.MILLISECONDS);
     }
 
-    private void tellLeader() {
-        var now = journal.isLeader() ? name.value() : journal.leader().orElse("");
-        if (!now.equals(leader)) {
-            leader = now;
-            System.out.println("leader " + System.nanoTime() + " " + now);
+    private void printLeaderChange() {
+        var currentLeader = journal.isLeader() ? name.value() : journal.leader().orElse("");
+        if (!currentLeader.equals(leader)) {
+            leader = currentLeader;
+            System.out.println("leader " + System.nanoTime() + " " + currentLeader);
         }
     }
 
-    private static CompletionStage<Void> tell(String what, CompletionStage<?> done) {
-        long asked = System.nanoTime();
-        return done.handle((_, failure) -> {
+    private static CompletionStage<Void> printLatency(String operation, CompletionStage<?> result) {
+        long sentAt = System.nanoTime();
+        return result.handle((_, failure) -> {
             System.out.printf(
                     "%s %d %d %s%n",
-                    what, asked, System.nanoTime() - asked, failure == null ? "ok" : "failed");
+                    operation, sentAt, System.nanoTime() - sentAt, failure == null ? "ok" : "failed");
             return null;
         });
     }

@@ -6,56 +6,56 @@ import java.util.OptionalDouble;
 
 /** How the server is lost that a VM in lockstep runs on, or only its QEMU. */
 enum LockstepFault {
-    QEMU("primary's QEMU killed", Bars.TOLD) {
+    QEMU_KILLED("primary's QEMU killed", Targets.DETECTED_IMMEDIATELY) {
         @Override
-        Instant happen(PairStage stage, String primary) {
-            var pid = stage.pid(primary);
-            var at = Instant.now();
+        Instant inject(LockstepTestbed testbed, String primary) {
+            var pid = testbed.qemuPid(primary);
+            var faultTime = Instant.now();
             ProcessHandle.of(pid).ifPresent(ProcessHandle::destroyForcibly);
-            return at;
+            return faultTime;
         }
     },
     /** The server's kernel lives, and refuses connections. */
-    PROCESSES("all processes of the primary's server killed", Bars.TOLD) {
+    ALL_PROCESSES_KILLED("all processes of the primary's server killed", Targets.DETECTED_IMMEDIATELY) {
         @Override
-        Instant happen(PairStage stage, String primary) {
-            return stage.lab().killProcesses(primary);
+        Instant inject(LockstepTestbed testbed, String primary) {
+            return testbed.lab().killProcesses(primary);
         }
     },
-    POWER_CUT("power of the primary's server cut", Bars.SILENT) {
+    POWER_CUT("power of the primary's server cut", Targets.DETECTED_BY_TIMEOUT) {
         @Override
-        Instant happen(PairStage stage, String primary) {
-            return stage.lab().kill(primary);
+        Instant inject(LockstepTestbed testbed, String primary) {
+            return testbed.lab().kill(primary);
         }
     },
     /** The server lives, and so does its half of the VM, but nobody hears it. */
-    CUT("cluster network of the primary's server cut", Bars.SILENT) {
+    NETWORK_PARTITION("cluster network of the primary's server cut", Targets.DETECTED_BY_TIMEOUT) {
         @Override
-        Instant happen(PairStage stage, String primary) {
-            var at = Instant.now();
-            stage.lab().cut(primary, Lab.Direction.BOTH);
-            return at;
+        Instant inject(LockstepTestbed testbed, String primary) {
+            var faultTime = Instant.now();
+            testbed.lab().cut(primary, Lab.Direction.BOTH);
+            return faultTime;
         }
 
         @Override
-        void mend(Lab lab, String server) {
+        void recover(Lab lab, String server) {
             lab.heal(server);
-            super.mend(lab, server);
+            super.recover(lab, server);
         }
     },
     /** All that runs on the server stops, and goes on later. */
-    PAUSE("the primary's server paused", Bars.SILENT) {
+    SERVER_PAUSED("the primary's server paused", Targets.DETECTED_BY_TIMEOUT) {
         @Override
-        Instant happen(PairStage stage, String primary) {
-            var at = Instant.now();
-            stage.lab().pause(primary);
-            return at;
+        Instant inject(LockstepTestbed testbed, String primary) {
+            var faultTime = Instant.now();
+            testbed.lab().pause(primary);
+            return faultTime;
         }
 
         @Override
-        void mend(Lab lab, String server) {
+        void recover(Lab lab, String server) {
             lab.resume(server);
-            super.mend(lab, server);
+            super.recover(lab, server);
         }
     };
 
@@ -63,47 +63,47 @@ enum LockstepFault {
      * The longest times that are wanted, in ms, for the medians and for the 99th percentile of
      * Belay's own share.
      *
-     * @param own the time until the other one's output is open
-     * @param fresh the time until a fresh connection is answered
-     * @param held the longest wait on a connection held open
+     * @param takeover the time until the other one's output is open
+     * @param newConnection the time until a fresh connection is answered
+     * @param openConnection the longest wait on a connection held open
      */
-    record Bars(double own, double fresh, double held, OptionalDouble ownP99) {
+    record Targets(double takeover, double newConnection, double openConnection, OptionalDouble takeoverP99) {
         /** These hold when the loss tells of itself, by what the kernel closes and refuses. */
-        private static final Bars TOLD = new Bars(60, 100, 260, OptionalDouble.of(200));
+        private static final Targets DETECTED_IMMEDIATELY = new Targets(60, 100, 260, OptionalDouble.of(200));
 
         /** These hold when nothing tells of the loss but that nothing comes any more. */
-        private static final Bars SILENT = new Bars(1000, 1000, 1000, OptionalDouble.empty());
+        private static final Targets DETECTED_BY_TIMEOUT = new Targets(1000, 1000, 1000, OptionalDouble.empty());
 
-        Bars plus(double more) {
-            return new Bars(own + more, fresh + more, held + more, OptionalDouble.empty());
+        Targets plus(double extraMillis) {
+            return new Targets(takeover + extraMillis, newConnection + extraMillis, openConnection + extraMillis, OptionalDouble.empty());
         }
     }
 
-    private final String words;
-    private final Bars bars;
+    private final String description;
+    private final Targets targets;
 
-    LockstepFault(String words, Bars bars) {
-        this.words = words;
-        this.bars = bars;
+    LockstepFault(String description, Targets targets) {
+        this.description = description;
+        this.targets = targets;
     }
 
-    String words() {
-        return words;
+    String description() {
+        return description;
     }
 
-    Bars bars() {
-        return bars;
+    Targets targets() {
+        return targets;
     }
 
-    boolean losesTheServer() {
-        return this != QEMU;
+    boolean affectsWholeServer() {
+        return this != QEMU_KILLED;
     }
 
     /** Returns a time not after the fault. */
-    abstract Instant happen(PairStage stage, String primary);
+    abstract Instant inject(LockstepTestbed testbed, String primary);
 
     /** Gives the server back; does not wait till it is ready. */
-    void mend(Lab lab, String server) {
+    void recover(Lab lab, String server) {
         lab.start(server);
     }
 }

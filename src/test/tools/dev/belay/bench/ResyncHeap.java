@@ -22,92 +22,92 @@ import java.util.stream.Stream;
  */
 record ResyncHeap(int vms, int idleMib, int peakMib, double seconds) {
     private static final long DISK_MIB = 64 * 1024;
-    private static final Pattern COLLECTION = Pattern.compile("(\\d+)M->(\\d+)M");
+    private static final Pattern GC_HEAP_CHANGE = Pattern.compile("(\\d+)M->(\\d+)M");
 
-    static List<ResyncHeap> measure(LabOptions.Progress progress) throws IOException {
-        progress.say("starting a lab");
-        try (var lab = Lab.up(Stage.options().withSettings("belay.server.memory-mib = 65536"))) {
+    static List<ResyncHeap> measure(LabOptions.ProgressListener progress) throws IOException {
+        progress.report("starting a lab");
+        try (var lab = Lab.up(RestartTestbed.options().withSettings("belay.server.memory-mib = 65536"))) {
             var results = new ArrayList<ResyncHeap>();
-            int created = 0;
-            for (int count : List.of(5, 50)) {
-                progress.say("starting %d VMs".formatted(count));
+            int createdCount = 0;
+            for (int vmCount : List.of(5, 50)) {
+                progress.report("starting %d VMs".formatted(vmCount));
                 lab.post("/api/v1/servers/%s/maintenance".formatted(lab.servers().getLast()));
-                for (; created < count; created++) {
-                    new IdleVms(lab).create("vm" + created, DISK_MIB);
+                for (; createdCount < vmCount; createdCount++) {
+                    new IdleVms(lab).create("vm" + createdCount, DISK_MIB);
                 }
-                new IdleVms(lab).awaitAloneOn(lab.servers().getFirst(), count);
-                progress.say("resyncing them");
-                results.add(resync(lab, count));
+                new IdleVms(lab).awaitUnmirroredOn(lab.servers().getFirst(), vmCount);
+                progress.report("resyncing them");
+                results.add(resync(lab, vmCount));
             }
             return results;
         }
     }
 
-    private static ResyncHeap resync(Lab lab, int count) throws IOException {
+    private static ResyncHeap resync(Lab lab, int vmCount) throws IOException {
         var vms = new IdleVms(lab);
-        var mirror = lab.servers().getLast();
-        for (int vm = 0; vm < count; vm++) {
-            plantOldCopy(vms.disk(mirror, "vm" + vm));
+        var mirrorServer = lab.servers().getLast();
+        for (int vmIndex = 0; vmIndex < vmCount; vmIndex++) {
+            createStaleCopy(vms.diskFile(mirrorServer, "vm" + vmIndex));
         }
         for (var server : lab.servers()) {
-            jcmd(lab, server, "VM.log", "what=gc", "output=" + log(lab, server, count));
+            jcmd(lab, server, "VM.log", "what=gc", "output=" + gcLog(lab, server, vmCount));
             jcmd(lab, server, "GC.run");
         }
-        long earlier = comparisons(lab);
-        long began = System.nanoTime();
-        lab.post("/api/v1/servers/%s/activate".formatted(mirror));
-        vms.awaitProtected(count);
-        double seconds = (System.nanoTime() - began) / 1e9;
-        if (comparisons(lab) - earlier < count) {
+        long comparisonsBefore = countComparisons(lab);
+        long startNanos = System.nanoTime();
+        lab.post("/api/v1/servers/%s/activate".formatted(mirrorServer));
+        vms.awaitProtected(vmCount);
+        double seconds = (System.nanoTime() - startNanos) / 1e9;
+        if (countComparisons(lab) - comparisonsBefore < vmCount) {
             throw new LabException("some disks were copied without a comparison");
         }
-        int idle = 0;
-        int peak = 0;
+        int idleMib = 0;
+        int peakMib = 0;
         for (var server : lab.servers()) {
             jcmd(lab, server, "GC.run");
-            var text = Files.readString(log(lab, server, count));
+            var text = Files.readString(gcLog(lab, server, vmCount));
             var collections =
-                    COLLECTION
+                    GC_HEAP_CHANGE
                             .matcher(text.substring(text.indexOf("Pause Full")))
                             .results()
                             .toList();
-            idle = Math.max(idle, Integer.parseInt(collections.getFirst().group(2)));
+            idleMib = Math.max(idleMib, Integer.parseInt(collections.getFirst().group(2)));
             for (var collection : collections.subList(1, collections.size())) {
-                peak = Math.max(peak, Integer.parseInt(collection.group(1)));
+                peakMib = Math.max(peakMib, Integer.parseInt(collection.group(1)));
             }
         }
-        return new ResyncHeap(count, idle, peak, seconds);
+        return new ResyncHeap(vmCount, idleMib, peakMib, seconds);
     }
 
-    private static long comparisons(Lab lab) throws IOException {
+    private static long countComparisons(Lab lab) throws IOException {
         try (var lines = Files.lines(lab.log(lab.servers().getFirst()))) {
             return lines.filter(line -> line.contains("has compared its disks")).count();
         }
     }
 
     /** A copy of unknown age has to be compared. */
-    private static void plantOldCopy(Path disk) throws IOException {
+    private static void createStaleCopy(Path disk) throws IOException {
         Files.createDirectories(disk.getParent());
         Files.deleteIfExists(disk.resolveSibling("base.json"));
         Files.write(disk, new byte[] {1}, StandardOpenOption.CREATE);
     }
 
-    private static Path log(Lab lab, String server, int count) {
-        return lab.log(server).resolveSibling("gc-%d.log".formatted(count));
+    private static Path gcLog(Lab lab, String server, int vmCount) {
+        return lab.log(server).resolveSibling("gc-%d.log".formatted(vmCount));
     }
 
     private static void jcmd(Lab lab, String server, String... command) throws IOException {
         var pid = Files.readString(lab.log(server).resolveSibling("jvm.pid")).strip();
         var program = Stream.of(System.getProperty("java.home") + "/bin/jcmd", pid);
         var result =
-                Tool.run(PairStage.PATIENCE, Stream.concat(program, Stream.of(command)).toList());
-        if (!result.ok()) {
-            throw new LabException("jcmd failed: " + result.complaint());
+                Tool.run(LockstepTestbed.TIMEOUT, Stream.concat(program, Stream.of(command)).toList());
+        if (!result.isSuccess()) {
+            throw new LabException("jcmd failed: " + result.errorMessage());
         }
     }
 
     static String table(List<ResyncHeap> results) {
-        return Columns.text(
+        return ColumnFormatter.formatTable(
                 1,
                 List.of("VMS", "IDLE HEAP, MIB", "PEAK HEAP, MIB", "ALL PROTECTED, S"),
                 results.stream()
@@ -116,7 +116,7 @@ record ResyncHeap(int vms, int idleMib, int peakMib, double seconds) {
                                         Integer.toString(result.vms),
                                         Integer.toString(result.idleMib),
                                         Integer.toString(result.peakMib),
-                                        Columns.number(result.seconds)))
+                                        ColumnFormatter.formatNumber(result.seconds)))
                         .toList());
     }
 }

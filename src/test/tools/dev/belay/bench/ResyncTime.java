@@ -8,7 +8,7 @@ import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
 import dev.belay.lab.TestVm;
 import dev.belay.os.Tool;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.ByteBuffer;
@@ -29,23 +29,23 @@ import java.util.Random;
  * @param syncSeconds the part in which the disks were syncing
  */
 record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
-    private static final String PATH = "/api/v1/vms/" + Stage.VM;
-    private static final Duration LONGEST = Duration.ofMinutes(30);
+    private static final String VM_PATH = "/api/v1/vms/" + RestartTestbed.VM;
+    private static final Duration TIMEOUT = Duration.ofMinutes(30);
 
-    static List<ResyncTime> measure(List<Integer> sizes, LabOptions.Progress progress)
+    static List<ResyncTime> measure(List<Integer> sizesGib, LabOptions.ProgressListener progress)
             throws IOException {
         var times = new ArrayList<ResyncTime>();
-        for (int gib : sizes) {
-            progress.say("starting a lab and a VM with %d GiB of data".formatted(gib));
-            try (var stage =
-                    PairStage.set(
-                            lab -> lab.vm(Stage.VM, address -> spec(address, gib)).address())) {
-                awaitProtected(stage);
-                stage.lab().awaitGuest(stage.address(), PairStage.PATIENCE);
-                fill(stage, gib);
+        for (int gib : sizesGib) {
+            progress.report("starting a lab and a VM with %d GiB of data".formatted(gib));
+            try (var testbed =
+                    LockstepTestbed.start(
+                            lab -> lab.createVm(RestartTestbed.VM, address -> spec(address, gib)).address())) {
+                awaitProtected(testbed);
+                testbed.lab().awaitGuest(testbed.guestAddress(), LockstepTestbed.TIMEOUT);
+                fill(testbed, gib);
                 for (var role : List.of("secondary", "primary")) {
-                    progress.say("cutting power to the " + role);
-                    times.add(cut(stage, role, gib));
+                    progress.report("cutting power to the " + role);
+                    times.add(measurePowerCut(testbed, role, gib));
                 }
             }
         }
@@ -56,7 +56,7 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
         var spec =
                 Mappers.PLAIN
                         .createObjectNode()
-                        .put("name", Stage.VM)
+                        .put("name", RestartTestbed.VM)
                         .put("memoryMiB", 128)
                         .put("kernel", System.getenv("BELAY_GUEST_KERNEL"))
                         .put("initrd", System.getenv("BELAY_GUEST_INITRD"))
@@ -72,23 +72,23 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
     }
 
     /** Writes both copies directly, because an emulated guest would take far longer. */
-    private static void fill(PairStage stage, int gib) throws IOException {
+    private static void fill(LockstepTestbed testbed, int gib) throws IOException {
         var bytes = new byte[4 << 20];
         new Random(1).nextBytes(bytes);
         var block =
                 ByteBuffer.allocateDirect(bytes.length + 4096).alignedSlice(4096).put(bytes).flip();
-        var servers = stage.lab().servers();
-        Waiting.both(
-                () -> fill(stage.lab().disks(servers.getFirst()), gib, block),
-                () -> fill(stage.lab().disks(servers.getLast()), gib, block));
-        Tool.run(LONGEST, List.of("sync"));
-        awaitProtected(stage);
+        var servers = testbed.lab().servers();
+        Await.runConcurrently(
+                () -> fill(testbed.lab().disksDirectory(servers.getFirst()), gib, block),
+                () -> fill(testbed.lab().disksDirectory(servers.getLast()), gib, block));
+        Tool.run(TIMEOUT, List.of("sync"));
+        awaitProtected(testbed);
     }
 
     private static void fill(Path disks, int gib, ByteBuffer block) throws IOException {
         try (var file =
                 FileChannel.open(
-                        disks.resolve("legs/" + Stage.VM + "/data.raw"),
+                        disks.resolve("legs/" + RestartTestbed.VM + "/data.raw"),
                         StandardOpenOption.WRITE,
                         StandardOpenOption.DSYNC,
                         ExtendedOpenOption.DIRECT)) {
@@ -98,9 +98,9 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
         }
     }
 
-    private static ResyncTime cut(PairStage stage, String role, int gib) throws IOException {
-        try (var shell = new Socket(stage.address(), 10)) {
-            shell.setSoTimeout((int) PairStage.PATIENCE.toMillis());
+    private static ResyncTime measurePowerCut(LockstepTestbed testbed, String role, int gib) throws IOException {
+        try (var shell = new Socket(testbed.guestAddress(), 10)) {
+            shell.setSoTimeout((int) LockstepTestbed.TIMEOUT.toMillis());
             shell.getOutputStream()
                     .write(
                             "dd if=/dev/urandom of=/dev/vdb bs=1M count=16 oflag=direct 2>/dev/null; echo $?\n"
@@ -109,48 +109,48 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
                 throw new LabException("the guest could not write to its disk");
             }
         }
-        var server = stage.vm().path(role).asText();
-        stage.lab().kill(server);
-        PairStage.await(
+        var server = testbed.vmJson().path(role).asText();
+        testbed.lab().kill(server);
+        LockstepTestbed.await(
                 "the VM to run alone",
                 () -> {
-                    var vm = stage.vm();
+                    var vm = testbed.vmJson();
                     return vm.path("state").asText().equals("Running")
                             && vm.path("secondary").isNull()
                             && !vm.path("primary").asText().equals(server);
                 });
-        stage.lab().awaitGuest(stage.address(), PairStage.PATIENCE);
-        long poweredOn = System.nanoTime();
-        stage.lab().start(server);
-        PairStage.await(
+        testbed.lab().awaitGuest(testbed.guestAddress(), LockstepTestbed.TIMEOUT);
+        long poweredOnNanos = System.nanoTime();
+        testbed.lab().start(server);
+        LockstepTestbed.await(
                 "the resync to begin",
-                () -> current(stage).filter(vm -> vm.path("secondary").isTextual()).isPresent());
-        long begun = System.nanoTime();
-        awaitProtected(stage);
+                () -> currentVmStatus(testbed).filter(vm -> vm.path("secondary").isTextual()).isPresent());
+        long syncStartNanos = System.nanoTime();
+        awaitProtected(testbed);
         long now = System.nanoTime();
-        return new ResyncTime(role, gib, (now - poweredOn) / 1e9, (now - begun) / 1e9);
+        return new ResyncTime(role, gib, (now - poweredOnNanos) / 1e9, (now - syncStartNanos) / 1e9);
     }
 
     /** A node that has just started may still report the state from before the cut. */
-    private static Optional<JsonNode> current(PairStage stage) {
-        return stage.lab().get(PATH).filter(vm -> vm.path("current").asBoolean());
+    private static Optional<JsonNode> currentVmStatus(LockstepTestbed testbed) {
+        return testbed.lab().get(VM_PATH).filter(vm -> vm.path("current").asBoolean());
     }
 
-    private static void awaitProtected(PairStage stage) {
-        if (!Waiting.until(
-                LONGEST,
+    private static void awaitProtected(LockstepTestbed testbed) {
+        if (!Await.until(
+                TIMEOUT,
                 100,
                 () ->
-                        current(stage)
+                        currentVmStatus(testbed)
                                 .filter(vm -> vm.path("protection").asText().equals("PROTECTED"))
                                 .isPresent())) {
             throw new LabException(
-                    "the VM was not protected within %d minutes".formatted(LONGEST.toMinutes()));
+                    "the VM was not protected within %d minutes".formatted(TIMEOUT.toMinutes()));
         }
     }
 
     static String table(List<ResyncTime> times) {
-        return Columns.text(
+        return ColumnFormatter.formatTable(
                 1,
                 List.of(
                         "POWER CUT ON",
@@ -162,8 +162,8 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
                                 List.of(
                                         time.server,
                                         Integer.toString(time.gib),
-                                        Columns.number(time.seconds),
-                                        Columns.number(time.syncSeconds)))
+                                        ColumnFormatter.formatNumber(time.seconds),
+                                        ColumnFormatter.formatNumber(time.syncSeconds)))
                         .toList());
     }
 }

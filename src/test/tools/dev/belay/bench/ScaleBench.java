@@ -1,7 +1,7 @@
 package dev.belay.bench;
 
-import dev.belay.bench.scale.Scale;
-import dev.belay.lab.Elapsed;
+import dev.belay.bench.scale.ScaleMeasurement;
+import dev.belay.lab.TimedProgress;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -23,7 +23,7 @@ import picocli.CommandLine.Spec;
             "Takes about ten minutes. Run it on an idle machine. Does not require root."
         })
 final class ScaleBench implements Callable<Integer> {
-    private static final int MOST_VMS = 5000;
+    private static final int MAX_VMS = 5000;
 
     @Option(
             names = "--vms",
@@ -31,14 +31,14 @@ final class ScaleBench implements Callable<Integer> {
             split = ",",
             defaultValue = "10,100,1000,5000",
             description = "VM counts to test, each in a new cluster (default: ${DEFAULT-VALUE}).")
-    private List<Integer> vms = List.of();
+    private List<Integer> vmCounts = List.of();
 
     @Option(
             names = "--seconds",
             paramLabel = "N",
             defaultValue = "30",
             description = "Duration of the idle measurement (default: ${DEFAULT-VALUE}).")
-    private int seconds;
+    private int idleSeconds;
 
     @Option(names = "--json", description = "Print the results as JSON, including all samples.")
     private boolean json;
@@ -47,27 +47,27 @@ final class ScaleBench implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        if (seconds < 1 || vms.stream().anyMatch(n -> n < 1 || n > MOST_VMS)) {
+        if (idleSeconds < 1 || vmCounts.stream().anyMatch(vmCount -> vmCount < 1 || vmCount > MAX_VMS)) {
             throw new ParameterException(
                     spec.commandLine(),
-                    "--seconds must be at least 1, and --vms between 1 and " + MOST_VMS);
+                    "--seconds must be at least 1, and --vms between 1 and " + MAX_VMS);
         }
-        var progress = new Elapsed(System.err);
-        var figures =
-                ScaleFigures.of(
-                        vms.stream()
+        var progress = new TimedProgress(System.err);
+        var metrics =
+                ScaleMetrics.of(
+                        vmCounts.stream()
                                 .sorted()
                                 .distinct()
-                                .map(n ->
-                                        Scale.measure(
-                                                new Scale.Plan(
-                                                        n,
-                                                        Duration.ofSeconds(seconds),
+                                .map(vmCount ->
+                                        ScaleMeasurement.measure(
+                                                new ScaleMeasurement.Plan(
+                                                        vmCount,
+                                                        Duration.ofSeconds(idleSeconds),
                                                         Map.of(),
-                                                        progress::say)))
+                                                        progress::report)))
                                 .toList());
         var out = spec.commandLine().getOut();
-        out.println(json ? Figures.json(figures) : Figures.table(figures));
+        out.println(json ? MetricFormatter.json(metrics) : MetricFormatter.table(metrics));
         out.flush();
         return 0;
     }

@@ -13,7 +13,7 @@ final class SnapshotImportBench {
 
     /** Imports a VM, removes it again, and returns how long the import took. */
     interface Importer {
-        double seconds(Path description, String name) throws IOException;
+        double measureSeconds(Path vmConfig, String name) throws IOException;
     }
 
     private SnapshotImportBench() {}
@@ -21,28 +21,28 @@ final class SnapshotImportBench {
     /** Returns a table of the results. The directory must contain {@code base-flat.vmdk}. */
     static String run(Path directory, int runs, Importer importer) throws IOException {
         long size = Files.size(directory.resolve("base-flat.vmdk"));
-        var base = EsxiSnapshot.base(directory, size);
+        var baseVmx = EsxiSnapshot.writeBaseDescriptor(directory, size);
         var changes =
-                EsxiSnapshot.changes(
-                        new Random(1), size, size / EsxiSnapshot.BLOCK * CHANGED_PERCENT / 100);
+                EsxiSnapshot.randomChanges(
+                        new Random(1), size, size / EsxiSnapshot.BLOCK_BYTES * CHANGED_PERCENT / 100);
         // A node's first import also loads its classes, which would flatter the ratio.
-        importer.seconds(base, "warm-up");
+        importer.measureSeconds(baseVmx, "warm-up");
         var rows = new ArrayList<List<String>>();
         for (var format : EsxiSnapshot.values()) {
-            var snapshot = format.write(directory, "base", size, changes);
+            var snapshotVmx = format.write(directory, "base", size, changes);
             for (int run = 1; run <= runs; run++) {
                 System.err.printf("%s: run %d of %d%n", format.type(), run, runs);
-                double alone = importer.seconds(base, "base" + rows.size());
-                double both = importer.seconds(snapshot, "snapshot" + rows.size());
+                double baseSeconds = importer.measureSeconds(baseVmx, "base" + rows.size());
+                double snapshotSeconds = importer.measureSeconds(snapshotVmx, "snapshot" + rows.size());
                 rows.add(
                         List.of(
                                 format.type(),
-                                Columns.number(alone),
-                                Columns.number(both),
-                                Columns.number(both / alone)));
+                                ColumnFormatter.formatNumber(baseSeconds),
+                                ColumnFormatter.formatNumber(snapshotSeconds),
+                                ColumnFormatter.formatNumber(snapshotSeconds / baseSeconds)));
             }
         }
-        return Columns.text(
+        return ColumnFormatter.formatTable(
                 1, List.of("snapshot", "base s", "with snapshot s", "ratio (target 2)"), rows);
     }
 }

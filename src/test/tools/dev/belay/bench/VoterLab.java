@@ -22,7 +22,7 @@ import java.util.stream.IntStream;
  */
 final class VoterLab implements AutoCloseable {
     /** A request of one of a voter's streams, with times in nanoseconds as of System.nanoTime(). */
-    record Request(String voter, String what, long asked, long took, boolean ok) {}
+    record Request(String voter, String operation, long sentAt, long latency, boolean ok) {}
 
     private static final int PORT = 7356;
 
@@ -30,36 +30,36 @@ final class VoterLab implements AutoCloseable {
      * Gives a voter the weight that a lab gives its nodes: what else runs here must not look like a
      * dead leader.
      */
-    private static final String AS_HEAVY_AS_A_NODE =
+    private static final String RAISE_PRIORITY_SCRIPT =
             "echo -15 2>/dev/null >/proc/self/autogroup; exec \"$0\" \"$@\"";
 
-    private static final Duration PATIENCE = Duration.ofSeconds(90);
-    private static final Duration CALM = Duration.ofSeconds(3);
-    private static final Duration USUAL = Duration.ofMillis(500);
-    private static final int SHOWN = 80;
+    private static final Duration TIMEOUT = Duration.ofSeconds(90);
+    private static final Duration STABLE_PERIOD = Duration.ofSeconds(3);
+    private static final Duration MAX_STABLE_LATENCY = Duration.ofMillis(500);
+    private static final int MAX_LOG_LINES = 80;
 
-    private final String prefix = "blyv" + ProcessHandle.current().pid() % 100_000;
-    private final Path folder;
-    private final Duration electionMin;
-    private final Duration electionMax;
-    private final List<String> names;
-    private final Map<String, Process> running = new TreeMap<>();
-    private final Map<String, String> leaders = new ConcurrentSkipListMap<>();
+    private final String namespacePrefix = "blyv" + ProcessHandle.current().pid() % 100_000;
+    private final Path directory;
+    private final Duration minElectionTimeout;
+    private final Duration maxElectionTimeout;
+    private final List<String> voterNames;
+    private final Map<String, Process> processes = new TreeMap<>();
+    private final Map<String, String> leaderByVoter = new ConcurrentSkipListMap<>();
     private boolean closed;
     private final List<Request> requests = new CopyOnWriteArrayList<>();
-    private final List<String> said = new CopyOnWriteArrayList<>();
+    private final List<String> logLines = new CopyOnWriteArrayList<>();
 
-    VoterLab(Path folder, int voters, Duration electionMin, Duration electionMax) {
-        this.folder = folder;
-        this.electionMin = electionMin;
-        this.electionMax = electionMax;
-        names = IntStream.range(0, voters).mapToObj(i -> String.valueOf((char) ('a' + i))).toList();
+    VoterLab(Path directory, int voterCount, Duration minElectionTimeout, Duration maxElectionTimeout) {
+        this.directory = directory;
+        this.minElectionTimeout = minElectionTimeout;
+        this.maxElectionTimeout = maxElectionTimeout;
+        voterNames = IntStream.range(0, voterCount).mapToObj(i -> String.valueOf((char) ('a' + i))).toList();
         Runtime.getRuntime().addShutdownHook(new Thread(this::close));
-        network();
-        names.forEach(this::start);
+        createNetwork();
+        voterNames.forEach(this::start);
     }
 
-    private void network() {
+    private void createNetwork() {
         var script =
                 new StringBuilder(
                         """
@@ -79,8 +79,8 @@ final class VoterLab implements AutoCloseable {
                         }
                         END
                         """
-                                .formatted(prefix));
-        for (var name : names) {
+                                .formatted(namespacePrefix));
+        for (var name : voterNames) {
             script.append(
                     """
                     ip netns add %2$s
@@ -91,21 +91,21 @@ final class VoterLab implements AutoCloseable {
                     ip -n %2$s link set lo up
                     ip -n %2$s link set eth0 up
                     """
-                            .formatted(prefix, namespace(name), name, address(name)));
+                            .formatted(namespacePrefix, namespace(name), name, address(name)));
         }
-        shell(script.toString());
+        runScript(script.toString());
     }
 
     private String namespace(String name) {
-        return prefix + "-" + name;
+        return namespacePrefix + "-" + name;
     }
 
     private String address(String name) {
-        return "10.89.0." + (names.indexOf(name) + 1);
+        return "10.89.0." + (voterNames.indexOf(name) + 1);
     }
 
     void start(String name) {
-        var words =
+        var command =
                 new ArrayList<>(
                         List.of(
                                 "ip",
@@ -116,7 +116,7 @@ final class VoterLab implements AutoCloseable {
                                 "--wait",
                                 "sh",
                                 "-c",
-                                AS_HEAVY_AS_A_NODE,
+                                RAISE_PRIORITY_SCRIPT,
                                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                                 "-XX:+UseSerialGC",
                                 "-XX:+UseCompactObjectHeaders",
@@ -134,61 +134,61 @@ final class VoterLab implements AutoCloseable {
                                         System.getProperty("java.class.path")),
                                 JournalVoter.class.getName(),
                                 name,
-                                folder.resolve(name).toString(),
-                                String.valueOf(electionMin.toMillis()),
-                                String.valueOf(electionMax.toMillis())));
-        names.forEach(voter -> words.add(voter + "=" + address(voter) + ":" + PORT));
+                                directory.resolve(name).toString(),
+                                String.valueOf(minElectionTimeout.toMillis()),
+                                String.valueOf(maxElectionTimeout.toMillis())));
+        voterNames.forEach(voter -> command.add(voter + "=" + address(voter) + ":" + PORT));
         try {
             var process =
-                    new ProcessBuilder(words)
+                    new ProcessBuilder(command)
                             .redirectError(ProcessBuilder.Redirect.DISCARD)
                             .start();
-            running.put(name, process);
-            Thread.ofVirtual().start(() -> listen(name, process));
+            processes.put(name, process);
+            Thread.ofVirtual().start(() -> readOutput(name, process));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private void listen(String name, Process process) {
+    private void readOutput(String name, Process process) {
         try (var lines = process.inputReader(StandardCharsets.UTF_8)) {
             for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-                var words = line.split(" ", -1);
-                switch (words[0]) {
+                var fields = line.split(" ", -1);
+                switch (fields[0]) {
                     case "renewed", "wrote" ->
                             requests.add(
                                     new Request(
                                             name,
-                                            words[0],
-                                            Long.parseLong(words[1]),
-                                            Long.parseLong(words[2]),
-                                            words[3].equals("ok")));
-                    case "leader" -> leaders.put(name, words[2]);
-                    default -> heard(name, line);
+                                            fields[0],
+                                            Long.parseLong(fields[1]),
+                                            Long.parseLong(fields[2]),
+                                            fields[3].equals("ok")));
+                    case "leader" -> leaderByVoter.put(name, fields[2]);
+                    default -> recordLogLine(name, line);
                 }
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } finally {
-            leaders.remove(name);
+            leaderByVoter.remove(name);
         }
     }
 
-    private void heard(String name, String line) {
+    private void recordLogLine(String name, String line) {
         // Lines that say where in Ratis something was thrown tell little.
         if (!line.startsWith("\t")) {
-            said.add(name + ": " + line);
+            logLines.add(name + ": " + line);
         }
     }
 
-    List<String> names() {
-        return names;
+    List<String> voterNames() {
+        return voterNames;
     }
 
     /** The newest lines of the voters' logs. */
-    List<String> said() {
-        var all = List.copyOf(said);
-        return all.subList(Math.max(0, all.size() - SHOWN), all.size());
+    List<String> recentLogLines() {
+        var lines = List.copyOf(logLines);
+        return lines.subList(Math.max(0, lines.size() - MAX_LOG_LINES), lines.size());
     }
 
     List<Request> requests() {
@@ -196,48 +196,48 @@ final class VoterLab implements AutoCloseable {
     }
 
     /** Waits until all voters run, agree on a leader, and answer as usual for a while. */
-    String calmLeader() {
+    String awaitStableLeader() {
         awaitTrue(
                 () ->
                         "all voters to respond and agree on a leader; their logs:\n"
-                                + String.join("\n", said()),
-                this::isCalm);
-        return leaders.getOrDefault(names.getFirst(), "");
+                                + String.join("\n", recentLogLines()),
+                this::isStable);
+        return leaderByVoter.getOrDefault(voterNames.getFirst(), "");
     }
 
-    private boolean isCalm() {
-        return leaders.size() == names.size()
-                && leaders.values().stream().distinct().count() == 1
-                && names.contains(leaders.get(names.getFirst()))
-                && names.stream().allMatch(this::answersAsUsual);
+    private boolean isStable() {
+        return leaderByVoter.size() == voterNames.size()
+                && leaderByVoter.values().stream().distinct().count() == 1
+                && voterNames.contains(leaderByVoter.get(voterNames.getFirst()))
+                && voterNames.stream().allMatch(this::isResponsive);
     }
 
-    private boolean answersAsUsual(String voter) {
-        long since = System.nanoTime() - CALM.toNanos();
-        var recent =
+    private boolean isResponsive(String voter) {
+        long since = System.nanoTime() - STABLE_PERIOD.toNanos();
+        var recentRequests =
                 requests().stream()
                         .filter(request -> request.voter().equals(voter))
-                        .filter(request -> request.asked() + request.took() > since)
+                        .filter(request -> request.sentAt() + request.latency() > since)
                         .toList();
         // There must be at least the answers of a third of that time, and none of them late.
-        return recent.size() >= CALM.toMillis() / 3 / JournalVoter.RENEW_EVERY.toMillis()
-                && recent.stream().allMatch(r -> r.ok() && r.took() < USUAL.toNanos());
+        return recentRequests.size() >= STABLE_PERIOD.toMillis() / 3 / JournalVoter.RENEW_INTERVAL.toMillis()
+                && recentRequests.stream().allMatch(request -> request.ok() && request.latency() < MAX_STABLE_LATENCY.toNanos());
     }
 
-    static void awaitTrue(Supplier<String> what, BooleanSupplier condition) {
-        long until = System.nanoTime() + PATIENCE.toNanos();
+    static void awaitTrue(Supplier<String> description, BooleanSupplier condition) {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!condition.getAsBoolean()) {
-            if (System.nanoTime() > until) {
+            if (System.nanoTime() > deadline) {
                 throw new IllegalStateException(
-                        "Timed out after %s waiting for %s".formatted(PATIENCE, what.get()));
+                        "Timed out after %s waiting for %s".formatted(TIMEOUT, description.get()));
             }
-            pause(Duration.ofMillis(20));
+            sleep(Duration.ofMillis(20));
         }
     }
 
-    static void pause(Duration length) {
+    static void sleep(Duration duration) {
         try {
-            Thread.sleep(length);
+            Thread.sleep(duration);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IllegalStateException(e);
@@ -246,40 +246,40 @@ final class VoterLab implements AutoCloseable {
 
     /** Ends the voter with SIGKILL: its kernel refuses and resets connections from then on. */
     void kill(String name) {
-        var process = running.remove(name);
+        var process = processes.remove(name);
         if (process == null) {
             throw new IllegalStateException(name + " is not running");
         }
         process.destroyForcibly();
         try {
-            process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+            process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
     /** Drops the voter's packets, both ways. */
-    void cut(String name) {
-        change("add", name);
+    void isolate(String name) {
+        updateDropRules("add", name);
     }
 
     void heal(String name) {
-        change("delete", name);
+        updateDropRules("delete", name);
     }
 
-    private void change(String how, String name) {
-        shell(
+    private void updateDropRules(String action, String name) {
+        runScript(
                 "ip netns exec %1$s nft '%2$s element bridge cut from { p-%3$s }; %2$s element bridge cut to { p-%3$s }'"
-                        .formatted(prefix, how, name));
+                        .formatted(namespacePrefix, action, name));
     }
 
-    private static void shell(String script) {
+    private static void runScript(String script) {
         try {
             var process =
                     new ProcessBuilder("bash", "-c", script).redirectErrorStream(true).start();
-            var said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+            var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
             if (process.waitFor() != 0) {
-                throw new IllegalStateException("Failed: " + said + "\n" + script);
+                throw new IllegalStateException("Failed: " + output + "\n" + script);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -298,8 +298,8 @@ final class VoterLab implements AutoCloseable {
             return;
         }
         closed = true;
-        List.copyOf(running.keySet()).forEach(this::kill);
-        names.forEach(name -> shell("ip netns del " + namespace(name)));
-        shell("ip netns del " + prefix);
+        List.copyOf(processes.keySet()).forEach(this::kill);
+        voterNames.forEach(name -> runScript("ip netns del " + namespace(name)));
+        runScript("ip netns del " + namespacePrefix);
     }
 }

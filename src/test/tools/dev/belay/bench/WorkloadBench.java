@@ -1,6 +1,6 @@
 package dev.belay.bench;
 
-import dev.belay.lab.Elapsed;
+import dev.belay.lab.TimedProgress;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
@@ -40,7 +40,7 @@ final class WorkloadBench implements Callable<Integer> {
             paramLabel = "NAME",
             split = ",",
             description = "Comma-separated list of benchmarks to run.")
-    private List<String> only = List.of();
+    private List<String> selectedNames = List.of();
 
     @Option(names = "--json", description = "Print the results as JSON, including all samples.")
     private boolean json;
@@ -50,31 +50,31 @@ final class WorkloadBench implements Callable<Integer> {
     @Override
     public Integer call() {
         if (seconds < 1) {
-            throw refused("--seconds must be at least 1");
+            throw usageError("--seconds must be at least 1");
         }
-        var unknown = new HashSet<>(only);
-        unknown.remove(POWER_CUT);
-        Stream.of(Workload.values()).map(Workload::word).forEach(unknown::remove);
-        if (!unknown.isEmpty()) {
-            throw refused("unknown benchmark '" + unknown.iterator().next() + "'");
+        var unknownNames = new HashSet<>(selectedNames);
+        unknownNames.remove(POWER_CUT);
+        Stream.of(Workload.values()).map(Workload::optionName).forEach(unknownNames::remove);
+        if (!unknownNames.isEmpty()) {
+            throw usageError("unknown benchmark '" + unknownNames.iterator().next() + "'");
         }
-        var progress = new Elapsed(System.err);
-        var works = Stream.of(Workload.values()).filter(work -> isChosen(work.word())).toList();
-        var figures =
-                Workloads.measure(
-                        new Workloads.Plan(
-                                works, isChosen(POWER_CUT), Duration.ofSeconds(seconds), progress));
+        var progress = new TimedProgress(System.err);
+        var workloads = Stream.of(Workload.values()).filter(workload -> isSelected(workload.optionName())).toList();
+        var report =
+                WorkloadRunner.measure(
+                        new WorkloadRunner.Plan(
+                                workloads, isSelected(POWER_CUT), Duration.ofSeconds(seconds), progress));
         var out = spec.commandLine().getOut();
-        out.println(json ? figures.json() : figures.table());
+        out.println(json ? report.json() : report.table());
         out.flush();
-        return figures.failed() > 0 ? 1 : 0;
+        return report.failures() > 0 ? 1 : 0;
     }
 
-    private boolean isChosen(String name) {
-        return only.isEmpty() || only.contains(name);
+    private boolean isSelected(String name) {
+        return selectedNames.isEmpty() || selectedNames.contains(name);
     }
 
-    private ParameterException refused(String why) {
-        return new ParameterException(spec.commandLine(), why);
+    private ParameterException usageError(String message) {
+        return new ParameterException(spec.commandLine(), message);
     }
 }

@@ -1,12 +1,12 @@
 package dev.belay.chaos;
 
-import dev.belay.chaos.RunningCluster.Permission;
-import dev.belay.judge.Judge;
-import dev.belay.judge.Judge.Verdict;
-import dev.belay.judge.Matrix;
-import dev.belay.lab.Elapsed;
+import dev.belay.chaos.ExistingCluster.Scope;
+import dev.belay.judge.HistoryChecker;
+import dev.belay.judge.HistoryChecker.Verdict;
+import dev.belay.judge.CoverageMatrix;
+import dev.belay.lab.TimedProgress;
 import dev.belay.lab.LabCommand;
-import dev.belay.lab.LabOptions.Progress;
+import dev.belay.lab.LabOptions.ProgressListener;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -29,10 +29,10 @@ import picocli.CommandLine.Spec;
         description =
                 "Inject random server, disk, network and process faults while clients use a cluster's VMs, then check the recorded history. Exits with status 1 if a VM ran twice, an acknowledged write or a protected connection was lost, or protection was not restored in time. A run requires root.")
 public final class ChaosCommand implements Callable<Integer> {
-    private static final int MOST_SHOWN = 20;
+    private static final int MAX_VIOLATIONS_SHOWN = 20;
 
     /** The cluster in which things fail. */
-    enum Ground {
+    enum Environment {
         LAB,
         DOCKER
     }
@@ -43,7 +43,7 @@ public final class ChaosCommand implements Callable<Integer> {
             defaultValue = "lab",
             description =
                     "Start a lab on this machine, or the containers in deployment/docker/compose.yaml (default: ${DEFAULT-VALUE}).")
-    private Ground ground = Ground.LAB;
+    private Environment environment = Environment.LAB;
 
     @Option(
             names = "--minutes",
@@ -65,19 +65,19 @@ public final class ChaosCommand implements Callable<Integer> {
             defaultValue = "2",
             description =
                     "Number of lab servers, 2 to 5, in addition to a witness (default: ${DEFAULT-VALUE}).")
-    private int servers;
+    private int serverCount;
 
     @Option(
             names = "--programs",
             description =
                     "Lab only: add a Debian VM with a web server and a database, with HTTPS and SQL clients.")
-    private boolean programs;
+    private boolean withApplications;
 
     @Option(
             names = "--libvirt",
             description =
                     "Lab only: give the servers libvirt, and add a VM that is adopted from it.")
-    private boolean libvirt;
+    private boolean withLibvirt;
 
     @Option(
             names = "--also",
@@ -85,21 +85,21 @@ public final class ChaosCommand implements Callable<Integer> {
             defaultValue = "nothing",
             description =
                     "Lab only: also update nodes from the last release to this build and roll them back (update), or add and remove servers (join).")
-    private LabCluster.Change also = LabCluster.Change.NOTHING;
+    private LabCluster.ClusterChange clusterChange = LabCluster.ClusterChange.NOTHING;
 
     @Option(
             names = "--lease",
             paramLabel = "SECONDS",
             description =
                     "Lab only: lease duration, 3 (default) to 20. Use more than 3 on a busy machine.")
-    private Optional<Integer> lease = Optional.empty();
+    private Optional<Integer> leaseSeconds = Optional.empty();
 
     @Option(
             names = "--only",
             paramLabel = "<fault>",
             split = ",",
             description = "Inject only these faults, named as in the history, such as power,join.")
-    private List<String> only = List.of();
+    private List<String> onlyFaults = List.of();
 
     @Option(
             names = "--out",
@@ -107,13 +107,13 @@ public final class ChaosCommand implements Callable<Integer> {
             defaultValue = "target/chaos",
             description =
                     "Directory for the history and, on failure, all node logs (default: ${DEFAULT-VALUE}).")
-    private Path out = Path.of("target/chaos");
+    private Path outputDirectory = Path.of("target/chaos");
 
     @Option(
             names = "--judge",
             paramLabel = "DIR",
             description = "Only recheck the history of an earlier run.")
-    private Optional<Path> judged = Optional.empty();
+    private Optional<Path> runToCheck = Optional.empty();
 
     @Option(
             names = "--sum",
@@ -121,7 +121,7 @@ public final class ChaosCommand implements Callable<Integer> {
             split = ",",
             description =
                     "Only report how often each fault hit each protection level across these earlier runs. Exits with status 1 if a combination is missing.")
-    private List<Path> summed = List.of();
+    private List<Path> runsToSummarize = List.of();
 
     @Option(
             names = "--vms",
@@ -139,150 +139,150 @@ public final class ChaosCommand implements Callable<Integer> {
             split = ",",
             description =
                     "With --api: servers that may be evacuated, provided they run only VMs listed in --vms (default: none).")
-    private List<String> hit = List.of();
+    private List<String> targetServers = List.of();
 
     @Option(
             names = "--reach",
             paramLabel = "<command>",
             description =
                     "Command for root access to the --hit servers, such as 'ssh root@{}'. Allows killing processes there and cutting their network for up to a minute.")
-    private Optional<String> reach = Optional.empty();
+    private Optional<String> remoteShell = Optional.empty();
 
     @Option(
             names = "--stop",
             description =
                     "Stop the run that uses the --out directory and undo its faults immediately, like Ctrl-C.")
-    private boolean stop;
+    private boolean stopRequested;
 
     @Spec private CommandSpec spec = CommandSpec.create();
 
     private ChaosCommand() {}
 
-    public static void main(String[] words) {
+    public static void main(String[] args) {
         System.exit(
-                LabCommand.plainErrors(
+                LabCommand.withErrorHandler(
                                 new CommandLine(new ChaosCommand())
                                         .setCaseInsensitiveEnumValuesAllowed(true))
-                        .execute(words));
+                        .execute(args));
     }
 
     @Override
     public Integer call() throws IOException {
-        if (judged.isPresent()) {
-            return tell(Judge.judge(ChaosRun.history(judged.get())));
+        if (runToCheck.isPresent()) {
+            return report(HistoryChecker.check(ChaosRun.historyFile(runToCheck.get())));
         }
-        if (!summed.isEmpty()) {
-            return tell(Matrix.of(summed.stream().map(ChaosRun::history).toList()));
+        if (!runsToSummarize.isEmpty()) {
+            return report(CoverageMatrix.of(runsToSummarize.stream().map(ChaosRun::historyFile).toList()));
         }
-        if (stop) {
-            return RunningChaos.end(out)
-                    ? tell("The run has stopped.")
-                    : tell("No run is active in that directory.");
+        if (stopRequested) {
+            return RunPidFile.stopRun(outputDirectory)
+                    ? report("The run has stopped.")
+                    : report("No run is active in that directory.");
         }
-        check();
-        long number = seed.orElseGet(() -> System.nanoTime() % 1_000_000);
-        var progress = new Elapsed(System.err);
-        progress.say("seed " + number);
-        var plan = new ChaosRun.Plan(number, Duration.ofMinutes(minutes), out, only);
+        validateOptions();
+        long actualSeed = seed.orElseGet(() -> System.nanoTime() % 1_000_000);
+        var progress = new TimedProgress(System.err);
+        progress.report("seed " + actualSeed);
+        var plan = new ChaosRun.Plan(actualSeed, Duration.ofMinutes(minutes), outputDirectory, onlyFaults);
         // A mistyped word is told at once, and not when the cluster is up.
-        var _ = plan.of(List.of(FaultKind.values()));
-        var run = new ChaosRun(plan, () -> cluster(progress), progress);
-        try (var _ = RunningChaos.in(out, run::end)) {
+        var _ = plan.selectFaults(List.of(FaultKind.values()));
+        var run = new ChaosRun(plan, () -> openCluster(progress), progress);
+        try (var _ = RunPidFile.create(outputDirectory, run::stop)) {
             var result = run.run();
-            say(
+            print(
                     "%d faults with seed %d; %s: %s"
                             .formatted(
-                                    result.faults(),
-                                    number,
-                                    result.isGood() ? "history" : "history and logs",
-                                    out.toAbsolutePath()));
-            return tell(result.verdict());
+                                    result.faultCount(),
+                                    actualSeed,
+                                    result.passed() ? "history" : "history and logs",
+                                    outputDirectory.toAbsolutePath()));
+            return report(result.verdict());
         }
     }
 
-    private void check() {
-        refuseIf(
-                minutes < 1 || servers < 2 || servers > 5,
+    private void validateOptions() {
+        rejectIf(
+                minutes < 1 || serverCount < 2 || serverCount > 5,
                 "--minutes must be at least 1, and --servers between 2 and 5");
-        refuseIf(
-                lease.filter(seconds -> seconds < 3 || seconds > 20).isPresent(),
+        rejectIf(
+                leaseSeconds.filter(seconds -> seconds < 3 || seconds > 20).isPresent(),
                 "--lease must be 3 to 20 seconds");
-        refuseIf(
+        rejectIf(
                 vms.isEmpty() != api.nodes().isEmpty(),
                 "Testing your own cluster requires both --api (its nodes) and --vms (the VMs that may be disrupted)");
-        refuseIf(
-                libvirt && (programs || also != LabCluster.Change.NOTHING),
+        rejectIf(
+                withLibvirt && (withApplications || clusterChange != LabCluster.ClusterChange.NOTHING),
                 "--libvirt cannot be combined with --programs or --also");
-        refuseIf(
-                (programs || libvirt || also != LabCluster.Change.NOTHING || lease.isPresent())
-                        && (ground != Ground.LAB || !vms.isEmpty()),
+        rejectIf(
+                (withApplications || withLibvirt || clusterChange != LabCluster.ClusterChange.NOTHING || leaseSeconds.isPresent())
+                        && (environment != Environment.LAB || !vms.isEmpty()),
                 "--programs, --libvirt, --also and --lease apply only to the lab");
-        refuseIf(
-                vms.isEmpty() && !(hit.isEmpty() && reach.isEmpty()),
+        rejectIf(
+                vms.isEmpty() && !(targetServers.isEmpty() && remoteShell.isEmpty()),
                 "--hit and --reach apply only to your own cluster and require --api");
-        refuseIf(
-                reach.isPresent() && hit.isEmpty(),
+        rejectIf(
+                remoteShell.isPresent() && targetServers.isEmpty(),
                 "--reach requires --hit to list the servers that may be disrupted");
-        refuseIf(
-                reach.map(Reach::parse).filter(way -> !way.namesTheMachine()).isPresent(),
+        rejectIf(
+                remoteShell.map(RemoteShell::parse).filter(shell -> !shell.hasPlaceholder()).isPresent(),
                 "--reach must contain {} as a placeholder for the server name, as in 'ssh root@{}'");
     }
 
-    private void refuseIf(boolean isWrong, String why) {
-        if (isWrong) {
-            throw new ParameterException(spec.commandLine(), why);
+    private void rejectIf(boolean isInvalid, String message) {
+        if (isInvalid) {
+            throw new ParameterException(spec.commandLine(), message);
         }
     }
 
-    private TestedCluster cluster(Progress progress) {
+    private TargetCluster openCluster(ProgressListener progress) {
         if (!vms.isEmpty()) {
-            return RunningCluster.of(api.open(), new Permission(vms, hit, reach.map(Reach::parse)));
+            return ExistingCluster.of(api.open(), new Scope(vms, targetServers, remoteShell.map(RemoteShell::parse)));
         }
-        return switch (ground) {
+        return switch (environment) {
             case LAB ->
-                    LabCluster.up(
+                    LabCluster.start(
                             new LabCluster.Layout(
-                                    servers,
-                                    programs,
-                                    libvirt,
-                                    also,
-                                    lease.map(Duration::ofSeconds)),
+                                    serverCount,
+                                    withApplications,
+                                    withLibvirt,
+                                    clusterChange,
+                                    leaseSeconds.map(Duration::ofSeconds)),
                             progress);
-            case DOCKER -> DockerCluster.up(progress);
+            case DOCKER -> DockerCluster.start(progress);
         };
     }
 
-    private int tell(String line) {
-        say(line);
+    private int report(String line) {
+        print(line);
         return 0;
     }
 
-    private int tell(Matrix matrix) {
-        matrix.lines().forEach(this::say);
-        matrix.missing().forEach(cell -> say("NOT PROVED  " + cell));
-        return matrix.missing().isEmpty() ? 0 : 1;
+    private int report(CoverageMatrix matrix) {
+        matrix.formatTable().forEach(this::print);
+        matrix.missingCombinations().forEach(combination -> print("NOT PROVED  " + combination));
+        return matrix.missingCombinations().isEmpty() ? 0 : 1;
     }
 
-    private int tell(Verdict verdict) {
-        verdict.report().forEach(this::say);
+    private int report(Verdict verdict) {
+        verdict.report().forEach(this::print);
         var violations = verdict.violations();
         violations.stream()
-                .limit(MOST_SHOWN)
-                .forEach(broken ->
-                        say(
+                .limit(MAX_VIOLATIONS_SHOWN)
+                .forEach(violation ->
+                        print(
                                 "BROKEN  %s: %s: %s"
-                                        .formatted(broken.rule(), broken.vm(), broken.what())));
-        if (violations.size() > MOST_SHOWN) {
-            say("… and %d more".formatted(violations.size() - MOST_SHOWN));
+                                        .formatted(violation.rule(), violation.vm(), violation.description())));
+        if (violations.size() > MAX_VIOLATIONS_SHOWN) {
+            print("… and %d more".formatted(violations.size() - MAX_VIOLATIONS_SHOWN));
         }
-        verdict.doubts().forEach(doubt -> say("NOT PROVED  " + doubt));
-        if (verdict.isGood()) {
-            say("All invariants held.");
+        verdict.inconclusiveReasons().forEach(reason -> print("NOT PROVED  " + reason));
+        if (verdict.isPassing()) {
+            print("All invariants held.");
         }
-        return verdict.isGood() ? 0 : 1;
+        return verdict.isPassing() ? 0 : 1;
     }
 
-    private void say(String line) {
+    private void print(String line) {
         spec.commandLine().getOut().println(line);
         spec.commandLine().getOut().flush();
     }

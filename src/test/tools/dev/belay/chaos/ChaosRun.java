@@ -1,11 +1,11 @@
 package dev.belay.chaos;
 
-import dev.belay.chaos.Talk.Manner;
-import dev.belay.chaos.TestedCluster.Guest;
-import dev.belay.judge.Judge;
-import dev.belay.judge.Judge.Verdict;
+import dev.belay.chaos.RecordingClient.Workload;
+import dev.belay.chaos.TargetCluster.Guest;
+import dev.belay.judge.HistoryChecker;
+import dev.belay.judge.HistoryChecker.Verdict;
 import dev.belay.lab.LabException;
-import dev.belay.lab.LabOptions.Progress;
+import dev.belay.lab.LabOptions.ProgressListener;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,23 +18,23 @@ import java.util.Locale;
 
 /** A run: clients of a cluster's VMs, faults by a seed, and the judge's verdict. */
 final class ChaosRun {
-    static final String HISTORY = "history";
-    private static final Duration LONGEST = Duration.ofSeconds(120);
+    static final String HISTORY_FILE = "history";
+    private static final Duration PROTECTION_TIMEOUT = Duration.ofSeconds(120);
 
     /** A guest that boots anew says nothing to whoever waits for the old one. */
-    private static final Duration SHORT = Duration.ofSeconds(10);
+    private static final Duration RESTART_READ_TIMEOUT = Duration.ofSeconds(10);
 
     /** Longer than any failover that keeps connections. */
-    private static final Duration LONG = Duration.ofSeconds(60);
+    private static final Duration LOCKSTEP_READ_TIMEOUT = Duration.ofSeconds(60);
 
     /**
-     * @param time how long faults are made; the end takes some minutes more
-     * @param folder gets the history and, if something is wrong, all logs
-     * @param only the words of the faults that are made; empty: all that the cluster can have
+     * @param duration how long faults are made; the end takes some minutes more
+     * @param directory gets the history and, if something is wrong, all logs
+     * @param onlyFaults the words of the faults that are made; empty: all that the cluster can have
      */
-    record Plan(long seed, Duration time, Path folder, List<String> only) {
-        Plan(long seed, Duration time, Path folder) {
-            this(seed, time, folder, List.of());
+    record Plan(long seed, Duration duration, Path directory, List<String> onlyFaults) {
+        Plan(long seed, Duration duration, Path directory) {
+            this(seed, duration, directory, List.of());
         }
 
         /**
@@ -42,41 +42,41 @@ final class ChaosRun {
          *
          * @throws LabException if a word is none of theirs
          */
-        List<FaultKind> of(Collection<FaultKind> possible) {
-            var words = possible.stream().map(FaultKind::word).toList();
-            only.stream()
-                    .filter(word -> !words.contains(word))
+        List<FaultKind> selectFaults(Collection<FaultKind> supported) {
+            var labels = supported.stream().map(FaultKind::label).toList();
+            onlyFaults.stream()
+                    .filter(label -> !labels.contains(label))
                     .findFirst()
-                    .ifPresent(word -> {
+                    .ifPresent(label -> {
                         throw new LabException(
                                 "fault %s is unknown or unavailable. Available faults: %s"
-                                        .formatted(word, String.join(", ", words)));
+                                        .formatted(label, String.join(", ", labels)));
                     });
-            return possible.stream()
-                    .filter(kind -> only.isEmpty() || only.contains(kind.word()))
+            return supported.stream()
+                    .filter(kind -> onlyFaults.isEmpty() || onlyFaults.contains(kind.label()))
                     .toList();
         }
     }
 
-    record Result(Verdict verdict, long faults) {
-        boolean isGood() {
-            return verdict.isGood();
+    record Result(Verdict verdict, long faultCount) {
+        boolean passed() {
+            return verdict.isPassing();
         }
     }
 
     /** Brings the cluster up, or finds it. */
-    interface Ground {
-        TestedCluster open() throws IOException;
+    interface ClusterFactory {
+        TargetCluster open() throws IOException;
     }
 
     private final Plan plan;
-    private final Ground ground;
-    private final Progress progress;
-    private final Patience patience = new Patience();
+    private final ClusterFactory clusterFactory;
+    private final ProgressListener progress;
+    private final StoppableWaiter waiter = new StoppableWaiter();
 
-    ChaosRun(Plan plan, Ground ground, Progress progress) {
+    ChaosRun(Plan plan, ClusterFactory clusterFactory, ProgressListener progress) {
         this.plan = plan;
-        this.ground = ground;
+        this.clusterFactory = clusterFactory;
         this.progress = progress;
     }
 
@@ -85,97 +85,97 @@ final class ChaosRun {
      *
      * @throws LabException if there is none
      */
-    static Path history(Path folder) {
-        var history = folder.resolve(HISTORY);
+    static Path historyFile(Path directory) {
+        var history = directory.resolve(HISTORY_FILE);
         if (!Files.isRegularFile(history)) {
             throw new LabException(
                     "%s contains no history. Specify the --out directory of an earlier run"
-                            .formatted(folder));
+                            .formatted(directory));
         }
         return history;
     }
 
     /** Ends the run early: mends what is broken, and judges what has been seen until now. */
-    void end() {
-        patience.end();
+    void stop() {
+        waiter.stop();
     }
 
     Result run() throws IOException {
-        Files.createDirectories(plan.folder());
-        var history = plan.folder().resolve(HISTORY);
-        try (var recorder = new Recorder(history);
-                var _ = new Standstills(recorder, plan.folder());
-                var cluster = ground.open()) {
-            recorder.note("chaos", "seed", "number", plan.seed(), "wall", Instant.now());
-            var result = new Inside(cluster, recorder).run(history);
-            if (!result.isGood()) {
-                cluster.keepLogs(plan.folder());
-                Chronicle.write(plan.folder(), result.verdict());
+        Files.createDirectories(plan.directory());
+        var history = plan.directory().resolve(HISTORY_FILE);
+        try (var recorder = new HistoryRecorder(history);
+                var _ = new HostStallMonitor(recorder, plan.directory());
+                var cluster = clusterFactory.open()) {
+            recorder.record("chaos", "seed", "number", plan.seed(), "wall", Instant.now());
+            var result = new Execution(cluster, recorder).run(history);
+            if (!result.passed()) {
+                cluster.saveLogs(plan.directory());
+                FailureTimeline.write(plan.directory(), result.verdict());
             }
             return result;
         }
     }
 
-    private final class Inside {
-        private final TestedCluster cluster;
-        private final Recorder recorder;
-        private final String begun = Long.toString(Instant.now().getEpochSecond(), 36);
-        private final List<Talk> clients = new ArrayList<>();
-        private final List<AddressWatch> watches = new ArrayList<>();
+    private final class Execution {
+        private final TargetCluster cluster;
+        private final HistoryRecorder recorder;
+        private final String runId = Long.toString(Instant.now().getEpochSecond(), 36);
+        private final List<RecordingClient> clients = new ArrayList<>();
+        private final List<ArpProber> probers = new ArrayList<>();
 
-        Inside(TestedCluster cluster, Recorder recorder) {
+        Execution(TargetCluster cluster, HistoryRecorder recorder) {
             this.cluster = cluster;
             this.recorder = recorder;
         }
 
         Result run(Path history) throws IOException {
-            if (cluster.isInUse()) {
-                cluster.guests().forEach(Inside::expectTestGuest);
+            if (cluster.hasRealUsers()) {
+                cluster.guests().forEach(Execution::requireTestGuest);
             }
-            var names = cluster.guests().stream().map(Guest::name).toList();
-            long faults = 0;
-            try (var claims = new Claims(recorder, cluster, names)) {
-                progress.say("waiting until all VMs are protected");
-                if (!patience.await(LONGEST, () -> claims.areFull(Duration.ofSeconds(2)))) {
+            var vmNames = cluster.guests().stream().map(Guest::name).toList();
+            long faultCount = 0;
+            try (var statusPoller = new VmStatusPoller(recorder, cluster, vmNames)) {
+                progress.report("waiting until all VMs are protected");
+                if (!waiter.await(PROTECTION_TIMEOUT, () -> statusPoller.allProtectedFor(Duration.ofSeconds(2)))) {
                     throw new LabException(
                             "cannot start until all of these VMs are protected: %s. Run belay vm list for details"
-                                    .formatted(String.join(", ", names)));
+                                    .formatted(String.join(", ", vmNames)));
                 }
                 for (var guest : cluster.guests()) {
-                    DiskReader.noteLength(recorder, guest);
-                    talk(guest);
-                    AddressWatch.of(recorder, guest).ifPresent(watches::add);
+                    DiskReader.recordInitialLineCount(recorder, guest);
+                    startClients(guest);
+                    ArpProber.start(recorder, guest).ifPresent(probers::add);
                 }
-                var rounds = new Rounds(cluster, names, claims, recorder, patience, progress);
-                var schedule = new Schedule(plan.seed(), names.size(), plan.of(cluster.faults()));
-                var end = System.nanoTime() + plan.time().toNanos();
-                while (System.nanoTime() < end && !patience.isOver()) {
-                    if (!rounds.run(schedule.next()) && !patience.isOver()) {
-                        progress.say("protection was not restored for all VMs");
-                        if (cluster.isInUse()) {
+                var roundRunner = new RoundRunner(cluster, vmNames, statusPoller, recorder, waiter, progress);
+                var schedule = new FaultSchedule(plan.seed(), vmNames.size(), plan.selectFaults(cluster.supportedFaults()));
+                var deadline = System.nanoTime() + plan.duration().toNanos();
+                while (System.nanoTime() < deadline && !waiter.isStopped()) {
+                    if (!roundRunner.run(schedule.next()) && !waiter.isStopped()) {
+                        progress.report("protection was not restored for all VMs");
+                        if (cluster.hasRealUsers()) {
                             break;
                         }
                     }
                 }
-                rounds.settle();
-                faults = rounds.faults();
-                clients.forEach(Talk::close);
-                if (!patience.isOver()) {
-                    readDisks(claims);
+                roundRunner.awaitStableProtection();
+                faultCount = roundRunner.injectedFaultCount();
+                clients.forEach(RecordingClient::close);
+                if (!waiter.isStopped()) {
+                    readDisks(statusPoller);
                 }
             } finally {
-                clients.forEach(Talk::close);
-                watches.forEach(AddressWatch::close);
+                clients.forEach(RecordingClient::close);
+                probers.forEach(ArpProber::close);
             }
             recorder.close();
-            return new Result(Judge.judge(history), faults);
+            return new Result(HistoryChecker.check(history), faultCount);
         }
 
         /**
          * Refuses a guest that is not the test guest: a name that was mistyped is somebody's VM.
          */
-        private static void expectTestGuest(Guest guest) {
-            if (!Talk.isTestGuest(guest.address())) {
+        private static void requireTestGuest(Guest guest) {
+            if (!RecordingClient.isTestGuest(guest.address())) {
                 throw new LabException(
                         "VM '%s' at %s does not respond like Belay's test guest and was not touched. See docs/developer/chaos.md to create a test VM"
                                 .formatted(guest.name(), guest.address()));
@@ -186,46 +186,46 @@ final class ChaosRun {
          * Reads what is on the disks. If that fails, it is a doubt, and the rest is judged all the
          * same.
          */
-        private void readDisks(Claims claims) {
+        private void readDisks(VmStatusPoller statusPoller) {
             try {
-                new DiskReader(cluster, claims, recorder, patience, progress).read();
-            } catch (LabException | NotDone e) {
-                progress.say("cannot read the disks: " + e.getMessage());
+                new DiskReader(cluster, statusPoller, recorder, waiter, progress).readAllCopies();
+            } catch (LabException | InjectionFailedException e) {
+                progress.report("cannot read the disks: " + e.getMessage());
             }
         }
 
-        private void talk(Guest guest) {
-            var silence = isRestarted(guest) ? SHORT : LONG;
-            for (var manner : Manner.values()) {
-                talk(guest, manner, "outside", silence);
+        private void startClients(Guest guest) {
+            var readTimeout = restartsOnFailover(guest) ? RESTART_READ_TIMEOUT : LOCKSTEP_READ_TIMEOUT;
+            for (var workload : Workload.values()) {
+                startClient(guest, workload, "outside", readTimeout);
             }
             // Clients in the servers' own networks see copies that are cut off from all others.
-            cluster.servers().forEach(server -> talk(guest, Manner.LOOKS, server, silence));
+            cluster.servers().forEach(server -> startClient(guest, Workload.LOOKS, server, readTimeout));
         }
 
-        private void talk(Guest guest, Manner manner, String from, Duration silence) {
+        private void startClient(Guest guest, Workload workload, String location, Duration readTimeout) {
             // The name is new in each run, as the disk also has the lines of earlier ones.
             var name =
                     "%s-%s-%s-%s"
                             .formatted(
                                     guest.name(),
-                                    manner.name().toLowerCase(Locale.ROOT),
-                                    from,
-                                    begun);
+                                    workload.name().toLowerCase(Locale.ROOT),
+                                    location,
+                                    runId);
             clients.add(
-                    new Talk(
+                    new RecordingClient(
                             recorder,
                             name,
                             guest,
-                            from,
-                            manner,
-                            silence,
+                            location,
+                            workload,
+                            readTimeout,
                             // This is done each time, as a server comes back from a power cut with
                             // a new namespace.
-                            () -> from.equals("outside") || cluster.enter(from)));
+                            () -> location.equals("outside") || cluster.enterNetworkOf(location)));
         }
 
-        private boolean isRestarted(Guest guest) {
+        private boolean restartsOnFailover(Guest guest) {
             return cluster.get("/api/v1/vms/" + guest.name())
                     .filter(vm -> vm.path("level").asText().equals("RESTART"))
                     .isPresent();

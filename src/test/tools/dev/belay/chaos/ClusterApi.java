@@ -3,7 +3,7 @@ package dev.belay.chaos;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
-import dev.belay.cli.common.Access;
+import dev.belay.cli.common.AuthOptions;
 import java.net.URI;
 import java.util.List;
 import java.util.Optional;
@@ -32,7 +32,7 @@ public final class ClusterApi implements AutoCloseable {
         private List<URI> nodes = List.of();
 
         @Mixin
-        private final Access access = new Access(name -> Optional.ofNullable(System.getenv(name)));
+        private final AuthOptions auth = new AuthOptions(name -> Optional.ofNullable(System.getenv(name)));
 
         public List<URI> nodes() {
             return nodes;
@@ -41,24 +41,24 @@ public final class ClusterApi implements AutoCloseable {
         /**
          * Connects to the cluster.
          *
-         * @throws Failure if a file that was named cannot be read
+         * @throws RequestException if a file that was named cannot be read
          */
         public ClusterApi open() {
             boolean secure = nodes.stream().anyMatch(node -> "https".equals(node.getScheme()));
-            return told(() -> {
-                var token = access.token();
-                return of(nodes, token, secure ? Optional.of(access.trust()) : Optional.empty());
+            return execute(() -> {
+                var token = auth.token();
+                return of(nodes, token, secure ? Optional.of(auth.sslContext()) : Optional.empty());
             });
         }
     }
 
-    static ClusterApi of(List<URI> nodes, Optional<String> token, Optional<SSLContext> trust) {
-        return new ClusterApi(new ApiClient(nodes, token, trust));
+    static ClusterApi of(List<URI> nodes, Optional<String> token, Optional<SSLContext> sslContext) {
+        return new ClusterApi(new ApiClient(nodes, token, sslContext));
     }
 
     /** A request was refused, or nobody answers; the message says what to do about it. */
-    public static final class Failure extends RuntimeException {
-        private Failure(CliException cause) {
+    public static final class RequestException extends RuntimeException {
+        private RequestException(CliException cause) {
             super((cause.getMessage() + " " + cause.hint()).strip(), cause);
         }
     }
@@ -72,38 +72,38 @@ public final class ClusterApi implements AutoCloseable {
      *
      * @param path below {@code /api/v1}
      * @return empty: there is no such thing
-     * @throws Failure if it cannot be told
+     * @throws RequestException if it cannot be told
      */
     public Optional<JsonNode> get(String path) {
-        return told(() -> client.find(path).map(ApiClient.Answer::body));
+        return execute(() -> client.find(path).map(ApiClient.Response::body));
     }
 
     /**
      * Sends a request without a body.
      *
-     * @throws Failure if it is refused, or nobody takes it
+     * @throws RequestException if it is refused, or nobody takes it
      */
     public JsonNode post(String path) {
-        return told(() -> client.change("POST", path).body());
+        return execute(() -> client.sendWithoutBody("POST", path).body());
     }
 
     /**
      * Sends a request with a JSON body.
      *
-     * @throws Failure if it is refused, or nobody takes it
+     * @throws RequestException if it is refused, or nobody takes it
      */
     public JsonNode post(String path, JsonNode body) {
-        return told(() -> client.post(path, body).body());
+        return execute(() -> client.post(path, body).body());
     }
 
-    private static <T> T told(Request<T> request) {
+    private static <T> T execute(Request<T> request) {
         try {
             return request.send();
         } catch (CliException e) {
-            throw new Failure(e);
+            throw new RequestException(e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new Failure(new CliException("Interrupted.", ""));
+            throw new RequestException(new CliException("Interrupted.", ""));
         }
     }
 

@@ -3,7 +3,7 @@ package dev.belay.chaos;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
@@ -23,28 +23,28 @@ final class DiskActions {
     private static final int GROWTH_MIB = 4;
 
     /** The guest writes for this long what the revert has to discard. */
-    private static final long WRITING_MILLIS = 1500;
+    private static final long REVERT_DELAY_MILLIS = 1500;
 
     private final Lab lab;
-    private final Recorder recorder;
-    private final AtomicInteger snapshots = new AtomicInteger();
-    private final Set<String> reverting = ConcurrentHashMap.newKeySet();
+    private final HistoryRecorder recorder;
+    private final AtomicInteger snapshotCount = new AtomicInteger();
+    private final Set<String> revertingVms = ConcurrentHashMap.newKeySet();
 
-    DiskActions(Lab lab, Recorder recorder) {
+    DiskActions(Lab lab, HistoryRecorder recorder) {
         this.lab = lab;
         this.recorder = recorder;
     }
 
     void snapshot(String vm) {
-        finish(vm + "/snapshots?as=s" + snapshots.incrementAndGet());
+        postAndAwait(vm + "/snapshots?as=s" + snapshotCount.incrementAndGet());
     }
 
     void backUp(String vm) {
-        finish(vm + "/backup?keep=3&to=" + lab.sharedFolder());
+        postAndAwait(vm + "/backup?keep=3&to=" + lab.sharedDirectory());
     }
 
     void grow(String vm) {
-        var disk = view(vm).at("/disks/0");
+        var disk = fetchVm(vm).at("/disks/0");
         send(
                 "PATCH",
                 vm,
@@ -53,42 +53,42 @@ final class DiskActions {
     }
 
     /** Notes each stage, from which the judge knows which writes may and must be gone. */
-    TestedCluster.Mending revert(String vm) {
-        if (!reverting.add(vm)) {
+    TargetCluster.Action revert(String vm) {
+        if (!revertingVms.add(vm)) {
             throw new LabException(vm + " is already being reverted");
         }
-        var name = "s" + snapshots.incrementAndGet();
-        Consumer<String> note =
-                stage -> recorder.note("chaos", "revert", "vm", vm, "id", name, "stage", stage);
-        return NotDone.attempt(
+        var snapshotName = "s" + snapshotCount.incrementAndGet();
+        Consumer<String> recordStage =
+                stage -> recorder.record("chaos", "revert", "vm", vm, "id", snapshotName, "stage", stage);
+        return InjectionFailedException.attempt(
                 () -> {
-                    note.accept("saving");
-                    finish(vm + "/snapshots?as=" + name);
-                    note.accept("saved");
-                    boolean _ = Waiting.millis(WRITING_MILLIS);
-                    note.accept("requested");
-                    finish(vm + "/revert?to=" + name);
-                    note.accept("accepted");
+                    recordStage.accept("saving");
+                    postAndAwait(vm + "/snapshots?as=" + snapshotName);
+                    recordStage.accept("saved");
+                    boolean _ = Await.sleepMillis(REVERT_DELAY_MILLIS);
+                    recordStage.accept("requested");
+                    postAndAwait(vm + "/revert?to=" + snapshotName);
+                    recordStage.accept("accepted");
                 },
                 () -> {
-                    var now = view(vm);
-                    if (!now.path("current").asBoolean()
-                            || !now.path("desired").asText().equals("RUNNING")) {
+                    var status = fetchVm(vm);
+                    if (!status.path("current").asBoolean()
+                            || !status.path("desired").asText().equals("RUNNING")) {
                         throw new LabException(vm + " may still be reverting");
                     }
-                    note.accept("over");
-                    reverting.remove(vm);
+                    recordStage.accept("over");
+                    revertingVms.remove(vm);
                 });
     }
 
-    private JsonNode view(String vm) {
+    private JsonNode fetchVm(String vm) {
         return lab.get("/api/v1/vms/" + vm).orElseThrow();
     }
 
-    private void finish(String path) {
-        var last = send("POST", path, "").lines().reduce("", (_, line) -> line);
-        if (!last.contains("\"done\":true")) {
-            throw new LabException("it ended with " + last);
+    private void postAndAwait(String path) {
+        var lastLine = send("POST", path, "").lines().reduce("", (_, line) -> line);
+        if (!lastLine.contains("\"done\":true")) {
+            throw new LabException("it ended with " + lastLine);
         }
     }
 

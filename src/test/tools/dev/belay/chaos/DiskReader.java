@@ -1,8 +1,8 @@
 package dev.belay.chaos;
 
-import dev.belay.chaos.TestedCluster.Guest;
+import dev.belay.chaos.TargetCluster.Guest;
 import dev.belay.lab.LabException;
-import dev.belay.lab.LabOptions.Progress;
+import dev.belay.lab.LabOptions.ProgressListener;
 import java.io.IOException;
 import java.time.Duration;
 
@@ -11,97 +11,97 @@ import java.time.Duration;
  * empty, and the VMs are killed and boot elsewhere: what a guest only remembers does not count.
  */
 final class DiskReader {
-    private static final Duration LONGEST = Duration.ofSeconds(120);
+    private static final Duration TIMEOUT = Duration.ofSeconds(120);
 
-    private final TestedCluster cluster;
-    private final Claims claims;
-    private final Recorder recorder;
-    private final Patience patience;
-    private final Progress progress;
+    private final TargetCluster cluster;
+    private final VmStatusPoller statusPoller;
+    private final HistoryRecorder recorder;
+    private final StoppableWaiter waiter;
+    private final ProgressListener progress;
 
     DiskReader(
-            TestedCluster cluster,
-            Claims claims,
-            Recorder recorder,
-            Patience patience,
-            Progress progress) {
+            TargetCluster cluster,
+            VmStatusPoller statusPoller,
+            HistoryRecorder recorder,
+            StoppableWaiter waiter,
+            ProgressListener progress) {
         this.cluster = cluster;
-        this.claims = claims;
+        this.statusPoller = statusPoller;
         this.recorder = recorder;
-        this.patience = patience;
+        this.waiter = waiter;
         this.progress = progress;
     }
 
-    void read() {
+    void readAllCopies() {
         if (cluster.servers().isEmpty()) {
-            progress.say("reading the disks");
-            readAll("");
+            progress.report("reading the disks");
+            restartAndReadDisks("");
         }
-        for (var off : cluster.servers()) {
-            progress.say("reading the disks with no VMs on " + off);
-            var vacated = cluster.vacate(off);
+        for (var excludedServer : cluster.servers()) {
+            progress.report("reading the disks with no VMs on " + excludedServer);
+            var restoreServer = cluster.takeOutOfService(excludedServer);
             try {
-                readAll(off);
+                restartAndReadDisks(excludedServer);
             } finally {
-                insist("evacuation of " + off, vacated);
+                undoWithRetries("evacuation of " + excludedServer, restoreServer);
             }
-            expect("all VMs to be protected", () -> claims.areFull(Duration.ofSeconds(2)));
+            await("all VMs to be protected", () -> statusPoller.allProtectedFor(Duration.ofSeconds(2)));
         }
     }
 
     /** All guests are started anew before the first one is read, so that they boot side by side. */
-    private void readAll(String off) {
-        cluster.guests().forEach(guest -> restart(guest, off));
-        cluster.guests().forEach(guest -> read(guest, off));
+    private void restartAndReadDisks(String excludedServer) {
+        cluster.guests().forEach(guest -> restart(guest, excludedServer));
+        cluster.guests().forEach(guest -> readDisk(guest, excludedServer));
     }
 
-    private void restart(Guest guest, String off) {
+    private void restart(Guest guest, String excludedServer) {
         var path = "/api/v1/vms/" + guest.name();
-        expect(guest.name() + " to run elsewhere", () -> runsWithout(path, off));
+        await(guest.name() + " to run elsewhere", () -> runsElsewhere(path, excludedServer));
         try {
-            order(path + "/stop?kill=true");
-            expect(guest.name() + " to stop", () -> says(path, "state", "Stopped"));
+            postWithRetries(path + "/stop?kill=true");
+            await(guest.name() + " to stop", () -> fieldEquals(path, "state", "Stopped"));
         } finally {
-            insist(path + "/start", () -> cluster.post(path + "/start"));
+            undoWithRetries(path + "/start", () -> cluster.post(path + "/start"));
         }
     }
 
-    private void read(Guest guest, String off) {
+    private void readDisk(Guest guest, String excludedServer) {
         var path = "/api/v1/vms/" + guest.name();
-        expect(guest.name() + " to run", () -> runsWithout(path, off));
+        await(guest.name() + " to run", () -> runsElsewhere(path, excludedServer));
         var server = cluster.get(path).orElseThrow().path("primary").asText();
-        expect("the disk of " + guest.name(), guest.language().boot(), () -> isRead(guest, server));
+        await("the disk of " + guest.name(), guest.protocol().bootTimeout(), () -> tryRead(guest, server));
     }
 
-    private void insist(String what, TestedCluster.Mending mending) {
-        if (!Patience.mend(LONGEST, mending)) {
-            progress.say("NOT REPAIRED: " + what);
+    private void undoWithRetries(String description, TargetCluster.Action undo) {
+        if (!StoppableWaiter.retry(TIMEOUT, undo)) {
+            progress.report("NOT REPAIRED: " + description);
         }
     }
 
     /** Notes how many lines the disk has before the run, as none of them is one of the run's. */
-    static void noteLength(Recorder recorder, Guest guest) {
+    static void recordInitialLineCount(HistoryRecorder recorder, Guest guest) {
         try {
-            var lines = guest.language().length(guest.address());
-            recorder.note("disk", "had", "vm", guest.name(), "lines", lines);
+            var lines = guest.protocol().lineCount(guest.address());
+            recorder.record("disk", "had", "vm", guest.name(), "lines", lines);
         } catch (IOException e) {
             // The guest has none, then: whatever is read there later was never sent.
         }
     }
 
-    private boolean runsWithout(String path, String off) {
+    private boolean runsElsewhere(String path, String excludedServer) {
         return cluster.get(path)
                 .filter(vm -> vm.path("primary").isTextual())
-                .filter(vm -> !vm.path("primary").asText().equals(off))
+                .filter(vm -> !vm.path("primary").asText().equals(excludedServer))
                 .isPresent();
     }
 
-    private boolean says(String path, String field, String value) {
+    private boolean fieldEquals(String path, String field, String value) {
         return cluster.get(path).filter(vm -> vm.path(field).asText().equals(value)).isPresent();
     }
 
-    private void order(String path) {
-        expect(
+    private void postWithRetries(String path) {
+        await(
                 path,
                 () -> {
                     cluster.post(path);
@@ -109,14 +109,14 @@ final class DiskReader {
                 });
     }
 
-    private void expect(String what, Patience.Condition condition) {
-        expect(what, LONGEST, condition);
+    private void await(String description, StoppableWaiter.Condition condition) {
+        await(description, TIMEOUT, condition);
     }
 
-    private void expect(String what, Duration longest, Patience.Condition condition) {
+    private void await(String description, Duration timeout, StoppableWaiter.Condition condition) {
         var done =
-                patience.await(
-                        longest,
+                waiter.await(
+                        timeout,
                         () -> {
                             try {
                                 return condition.holds();
@@ -126,30 +126,30 @@ final class DiskReader {
                         });
         if (!done) {
             throw new LabException(
-                    "timed out waiting for %s after %d s".formatted(what, longest.toSeconds()));
+                    "timed out waiting for %s after %d s".formatted(description, timeout.toSeconds()));
         }
     }
 
-    private boolean isRead(Guest guest, String server) {
+    private boolean tryRead(Guest guest, String server) {
         var vm = guest.name();
         try {
             var _ =
-                    guest.language()
-                            .length(guest.address()); // There is nothing to note until it answers.
-            recorder.note("disk", "file", "vm", vm, "from", server);
-            guest.language()
-                    .read(
+                    guest.protocol()
+                            .lineCount(guest.address()); // There is nothing to note until it answers.
+            recorder.record("disk", "file", "vm", vm, "from", server);
+            guest.protocol()
+                    .readLines(
                             guest.address(),
                             (number, line) -> {
-                                recorder.note(
+                                recorder.record(
                                         "disk", "line", "vm", vm, "from", server, "n", number,
                                         "text", line);
-                                return !patience.isOver();
+                                return !waiter.isStopped();
                             });
-            if (patience.isOver()) {
+            if (waiter.isStopped()) {
                 return false;
             }
-            recorder.note("disk", "whole", "vm", vm, "from", server);
+            recorder.record("disk", "whole", "vm", vm, "from", server);
             return true;
         } catch (IOException e) {
             return false;

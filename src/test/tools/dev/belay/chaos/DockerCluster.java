@@ -1,11 +1,11 @@
 package dev.belay.chaos;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.chaos.RunningCluster.Permission;
+import dev.belay.chaos.ExistingCluster.Scope;
 import dev.belay.input.Mappers;
 import dev.belay.lab.LabException;
-import dev.belay.lab.LabOptions.Progress;
-import dev.belay.tls.Trust;
+import dev.belay.lab.LabOptions.ProgressListener;
+import dev.belay.tls.ClientTls;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
@@ -23,53 +23,53 @@ import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
 /** The cluster of {@code deployment/docker/compose.yaml}, brought up for this, with three VMs. */
-final class DockerCluster implements TestedCluster {
-    private static final Duration PATIENCE = Duration.ofSeconds(180);
+final class DockerCluster implements TargetCluster {
+    private static final Duration TIMEOUT = Duration.ofSeconds(180);
 
     private static final List<String> SERVERS = List.of("alpha", "bravo");
     private static final List<String> NODES = List.of("alpha", "bravo", "witness");
-    private static final String CONTAINER = ContainerFaults.PREFIX;
+    private static final String CONTAINER_PREFIX = ContainerFaults.NAME_PREFIX;
 
     /**
      * The way into the containers is from this machine: what runs in them may do less than root
      * there.
      */
-    private static final Reach REACH =
-            new Reach(
+    private static final RemoteShell SHELL =
+            new RemoteShell(
                     List.of(
                             "bash",
                             "-c",
                             "exec nsenter --target $(docker inspect --format '{{.State.Pid}}' "
-                                    + CONTAINER
+                                    + CONTAINER_PREFIX
                                     + "$0) --mount --net --pid bash -s",
                             "{}"));
 
     /** The VMs, one for each level. */
     private enum Vm {
-        PLAIN("plain", "restart", 101),
-        PARTS("parts", "component", 102),
-        TWIN("twin", "system", 103);
+        RESTART("plain", "restart", 101),
+        COMPONENT("parts", "component", 102),
+        SYSTEM("twin", "system", 103);
 
-        private final String word;
+        private final String vmName;
         private final String level;
-        private final int number;
+        private final int lastOctet;
 
-        Vm(String word, String level, int number) {
-            this.word = word;
+        Vm(String vmName, String level, int lastOctet) {
+            this.vmName = vmName;
             this.level = level;
-            this.number = number;
+            this.lastOctet = lastOctet;
         }
 
         JsonNode specification() {
             var json = Mappers.PLAIN.createObjectNode();
-            var address = "10.94.1." + number;
-            json.put("name", word).put("level", level).put("memoryMiB", 128);
+            var address = "10.94.1." + lastOctet;
+            json.put("name", vmName).put("level", level).put("memoryMiB", 128);
             json.put("kernel", "/usr/lib/belay/guest/vmlinuz");
             json.put("initrd", "/usr/lib/belay/guest/initrd");
             json.put(
                     "commandLine",
                     "console=ttyS0 quiet panic=-1 no_timer_check tsc=unstable sysctl.net.ipv4.tcp_syncookies=2 belay.name=%s belay.ip=%s/24"
-                            .formatted(word, address));
+                            .formatted(vmName, address));
             json.putArray("disks")
                     .addObject()
                     .put("name", "data")
@@ -80,52 +80,52 @@ final class DockerCluster implements TestedCluster {
         }
     }
 
-    private final Compose compose;
-    private final RunningCluster running;
+    private final DockerCompose compose;
+    private final ExistingCluster delegate;
 
     /** The first process of each server's container, as clients ask for it all the time. */
-    private final Map<String, ProcessHandle> processes = new ConcurrentHashMap<>();
+    private final Map<String, ProcessHandle> initProcesses = new ConcurrentHashMap<>();
 
-    private DockerCluster(Compose compose, RunningCluster running) {
+    private DockerCluster(DockerCompose compose, ExistingCluster delegate) {
         this.compose = compose;
-        this.running = running;
+        this.delegate = delegate;
     }
 
     /**
      * @throws LabException if there is one already, or it does not get ready
      */
-    static DockerCluster up(Progress progress) {
-        if (!docker("ps", "--all", "--quiet", "--filter", "name=^/" + CONTAINER).isBlank()) {
+    static DockerCluster start(ProgressListener progress) {
+        if (!docker("ps", "--all", "--quiet", "--filter", "name=^/" + CONTAINER_PREFIX).isBlank()) {
             throw new LabException(
                     "Belay containers already exist. Remove them first (docker compose -f %s down), or test that cluster with --api and --vms"
-                            .formatted(Compose.FILE));
+                            .formatted(DockerCompose.FILE));
         }
         if (docker("image", "ls", "--quiet", "belay:latest").isBlank()) {
             throw new LabException(
                     "image belay:latest not found. Build it with docker compose build");
         }
-        var compose = Compose.find();
-        progress.say("starting the containers in " + Compose.FILE);
+        var compose = DockerCompose.find();
+        progress.report("starting the containers in " + DockerCompose.FILE);
         try {
             compose.run("up", "--detach");
-            progress.say("waiting until the cluster is ready");
+            progress.report("waiting until the cluster is ready");
             await("the cluster to be ready", () -> isReady());
-            var api = ClusterApi.of(apis(), Optional.of(token()), Optional.of(trust()));
+            var api = ClusterApi.of(apiUrls(), Optional.of(token()), Optional.of(sslContext()));
             for (var vm : Vm.values()) {
                 api.post("/vms", vm.specification());
-                progress.say("VM %s created".formatted(vm.word));
+                progress.report("VM %s created".formatted(vm.vmName));
             }
-            var vms = List.of(Vm.values()).stream().map(vm -> vm.word).toList();
+            var vms = List.of(Vm.values()).stream().map(vm -> vm.vmName).toList();
             return new DockerCluster(
                     compose,
-                    RunningCluster.of(api, new Permission(vms, NODES, Optional.of(REACH))));
+                    ExistingCluster.of(api, new Scope(vms, NODES, Optional.of(SHELL))));
         } catch (RuntimeException e) {
             compose.run("down", "--volumes");
             throw e;
         }
     }
 
-    private static List<URI> apis() {
+    private static List<URI> apiUrls() {
         return List.of(
                 URI.create("https://10.94.0.11:7350"),
                 URI.create("https://10.94.0.12:7350"),
@@ -133,20 +133,20 @@ final class DockerCluster implements TestedCluster {
     }
 
     /** Trusts the nodes' self-signed certificates. */
-    private static SSLContext trust() {
+    private static SSLContext sslContext() {
         var certificates =
                 NODES.stream()
                         .map(node ->
                                 docker(
                                         "exec",
-                                        CONTAINER + node,
+                                        CONTAINER_PREFIX + node,
                                         "cat",
                                         "/var/lib/belay/endpoint.pem"))
                         .toList();
         try {
             var file = Files.createTempFile("belay-chaos", ".pem");
             try {
-                return Trust.in(Optional.of(Files.write(file, certificates)));
+                return ClientTls.fromCaFile(Optional.of(Files.write(file, certificates)));
             } finally {
                 Files.delete(file);
             }
@@ -156,27 +156,27 @@ final class DockerCluster implements TestedCluster {
     }
 
     private static String token() {
-        return docker("exec", CONTAINER + "witness", "cat", "/etc/belay/shared/token").strip();
+        return docker("exec", CONTAINER_PREFIX + "witness", "cat", "/etc/belay/shared/token").strip();
     }
 
     private static boolean isReady() {
         return NODES.stream()
                 .allMatch(node ->
-                        docker("inspect", "--format", "{{.State.Health.Status}}", CONTAINER + node)
+                        docker("inspect", "--format", "{{.State.Health.Status}}", CONTAINER_PREFIX + node)
                                 .strip()
                                 .equals("healthy"));
     }
 
-    private static String docker(String... words) {
+    private static String docker(String... args) {
         var command = new ArrayList<>(List.of("docker"));
-        command.addAll(List.of(words));
-        return Reach.run(command, "", Compose.LONGEST);
+        command.addAll(List.of(args));
+        return RemoteShell.run(command, "", DockerCompose.TIMEOUT);
     }
 
-    private static void await(String what, Patience.Condition condition) {
-        if (!Patience.insist(PATIENCE, condition)) {
+    private static void await(String description, StoppableWaiter.Condition condition) {
+        if (!StoppableWaiter.awaitIgnoringStop(TIMEOUT, condition)) {
             throw new LabException(
-                    "timed out waiting for %s after %d s".formatted(what, PATIENCE.toSeconds()));
+                    "timed out waiting for %s after %d s".formatted(description, TIMEOUT.toSeconds()));
         }
     }
 
@@ -192,80 +192,80 @@ final class DockerCluster implements TestedCluster {
 
     @Override
     public List<Guest> guests() {
-        return running.guests();
+        return delegate.guests();
     }
 
     @Override
     public Optional<JsonNode> get(String path) {
-        return running.get(path);
+        return delegate.get(path);
     }
 
     @Override
     public JsonNode post(String path) {
-        return running.post(path);
+        return delegate.post(path);
     }
 
     @Override
-    public Set<FaultKind> faults() {
-        var all = EnumSet.copyOf(running.faults());
-        all.addAll(ContainerFaults.OWN);
-        return all;
+    public Set<FaultKind> supportedFaults() {
+        var faults = EnumSet.copyOf(delegate.supportedFaults());
+        faults.addAll(ContainerFaults.DOCKER_FAULTS);
+        return faults;
     }
 
     @Override
-    public Mending vacate(String server) {
-        return fail(FaultKind.POWER, "", server);
+    public Action takeOutOfService(String server) {
+        return inject(FaultKind.POWER_LOSS, "", server);
     }
 
     @Override
-    public Mending fail(FaultKind kind, String vm, String node) {
-        return new ContainerFaults(DockerCluster::docker, REACH).begin(kind, vm, node);
+    public Action inject(FaultKind kind, String vm, String node) {
+        return new ContainerFaults(DockerCluster::docker, SHELL).inject(kind, vm, node);
     }
 
     /** Starts all containers, also those that the others have fenced. */
     @Override
     public void startAll() {
-        NODES.forEach(node -> docker("start", CONTAINER + node));
+        NODES.forEach(node -> docker("start", CONTAINER_PREFIX + node));
     }
 
     @Override
-    public Duration lateFencing() {
+    public Duration lateFencingWindow() {
         return Duration.ofSeconds(20);
     }
 
     @Override
-    public boolean enter(String server) {
+    public boolean enterNetworkOf(String server) {
         try {
             var process =
-                    processes.compute(
+                    initProcesses.compute(
                             server,
-                            (_, known) ->
-                                    known != null && known.isAlive() ? known : process(server));
+                            (_, cached) ->
+                                    cached != null && cached.isAlive() ? cached : findInitProcess(server));
             return process != null
-                    && Namespace.enter(Path.of("/proc", Long.toString(process.pid()), "ns/net"));
+                    && NetworkNamespace.enter(Path.of("/proc", Long.toString(process.pid()), "ns/net"));
         } catch (LabException e) {
             return false;
         }
     }
 
-    private static @Nullable ProcessHandle process(String server) {
-        var id = docker("inspect", "--format", "{{.State.Pid}}", CONTAINER + server).strip();
+    private static @Nullable ProcessHandle findInitProcess(String server) {
+        var pid = docker("inspect", "--format", "{{.State.Pid}}", CONTAINER_PREFIX + server).strip();
         // The number is 0 while the container does not run.
-        return id.equals("0") ? null : ProcessHandle.of(Long.parseLong(id)).orElse(null);
+        return pid.equals("0") ? null : ProcessHandle.of(Long.parseLong(pid)).orElse(null);
     }
 
     @Override
-    public void keepLogs(Path folder) throws IOException {
+    public void saveLogs(Path directory) throws IOException {
         for (var node : NODES) {
             Files.writeString(
-                    folder.resolve(node + ".log"),
-                    docker("logs", "--timestamps", CONTAINER + node));
+                    directory.resolve(node + ".log"),
+                    docker("logs", "--timestamps", CONTAINER_PREFIX + node));
         }
     }
 
     @Override
     public void close() {
-        running.close();
+        delegate.close();
         compose.run("down", "--volumes");
     }
 }

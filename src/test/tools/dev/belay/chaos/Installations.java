@@ -22,36 +22,36 @@ final class Installations implements AutoCloseable {
     private static final String SCRIPT = "src/test/resources/installations.sh";
 
     /** For so many seconds the command waits until all VMs have their cover back. */
-    private static final String PATIENCE = "120";
+    private static final String UPDATE_TIMEOUT_SECONDS = "120";
 
-    private final Path folder;
+    private final Path directory;
 
-    private Installations(Path folder) {
-        this.folder = folder;
+    private Installations(Path directory) {
+        this.directory = directory;
     }
 
     static Installations of(List<String> nodes) {
         var checkout = Path.of(System.getProperty("belay.root", ".")).toAbsolutePath();
         try {
-            var made = new Installations(Files.createTempDirectory("belay-chaos"));
-            var words =
+            var installations = new Installations(Files.createTempDirectory("belay-chaos"));
+            var command =
                     new ArrayList<>(
                             List.of(
                                     "env",
                                     "JAVA_HOME=" + System.getProperty("java.home"),
                                     checkout.resolve(SCRIPT).toString(),
-                                    made.folder.toString()));
-            words.addAll(nodes);
-            run(words);
-            return made;
+                                    installations.directory.toString()));
+            command.addAll(nodes);
+            run(command);
+            return installations;
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
     /** The way back from this build stays open for as long as anybody lets things fail. */
-    LabOptions in(LabOptions options) {
-        return options.withProgram(List.of(folder.resolve("node").toString()))
+    LabOptions applyTo(LabOptions options) {
+        return options.withNodeCommand(List.of(directory.resolve("node").toString()))
                 .withEnvironment(Map.of("BELAY_VERSION_AFTER", "48h"));
     }
 
@@ -60,9 +60,9 @@ final class Installations implements AutoCloseable {
      *
      * @throws LabException if the command refuses, or some VM does not get its cover back
      */
-    void update(Lab lab, String node) {
-        var machine = lab.config(node).getParent();
-        var words =
+    void switchVersion(Lab lab, String node) {
+        var nodeDirectory = lab.config(node).getParent();
+        var command =
                 new ArrayList<>(
                         List.of(
                                 "ip",
@@ -70,41 +70,41 @@ final class Installations implements AutoCloseable {
                                 "exec",
                                 lab.namespace(node),
                                 "env",
-                                "PATH=" + machine + ":" + System.getenv("PATH"),
-                                folder.resolve(node).resolve("belay").toString(),
+                                "PATH=" + nodeDirectory + ":" + System.getenv("PATH"),
+                                directory.resolve(node).resolve("belay").toString(),
                                 "update",
                                 "--anyway",
                                 "--timeout",
-                                PATIENCE,
+                                UPDATE_TIMEOUT_SECONDS,
                                 "--api",
                                 lab.api(node).toString()));
         if (isUpdated(node)) {
-            words.add("--back");
+            command.add("--back");
         }
-        run(words);
+        run(command);
     }
 
     /** The command may have said that something else failed after the node had gone on. */
     private boolean isUpdated(String node) {
-        var machine = folder.resolve(node);
+        var nodeDirectory = directory.resolve(node);
         try {
-            return machine.resolve("current")
+            return nodeDirectory.resolve("current")
                     .toRealPath()
-                    .equals(machine.resolve("newest").toRealPath());
+                    .equals(nodeDirectory.resolve("newest").toRealPath());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private static void run(List<String> words) {
+    private static void run(List<String> command) {
         try {
-            var process = new ProcessBuilder(words).redirectErrorStream(true).start();
+            var process = new ProcessBuilder(command).redirectErrorStream(true).start();
             process.getOutputStream().close();
-            var said =
+            var output =
                     new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8)
                             .strip();
             if (process.waitFor() != 0) {
-                throw new LabException(said);
+                throw new LabException(output);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -116,7 +116,7 @@ final class Installations implements AutoCloseable {
 
     @Override
     public void close() {
-        try (var files = Files.walk(folder)) {
+        try (var files = Files.walk(directory)) {
             for (var file : files.sorted(Comparator.reverseOrder()).toList()) {
                 Files.delete(file);
             }

@@ -5,8 +5,8 @@ import dev.belay.lab.Lab;
 import dev.belay.lab.Lab.Direction;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
-import dev.belay.lab.LabOptions.Progress;
-import dev.belay.lab.PartFault;
+import dev.belay.lab.LabOptions.ProgressListener;
+import dev.belay.lab.ComponentFault;
 import dev.belay.lab.TestVm;
 import dev.belay.programs.DebianGuest;
 import dev.belay.programs.LibvirtServer;
@@ -23,21 +23,21 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /** A lab of its own, with a VM of each level. */
-final class LabCluster implements TestedCluster {
-    private static final String NAME = "chaos";
-    private static final Duration PATIENCE = Duration.ofSeconds(120);
+final class LabCluster implements TargetCluster {
+    private static final String LAB_NAME = "chaos";
+    private static final Duration TIMEOUT = Duration.ofSeconds(120);
 
     /** A hundredth of what servers have between them. */
-    private static final int SLOW_MEGABITS = 10;
+    private static final int LOW_BANDWIDTH_MBPS = 10;
 
     /** How far a clock jumps. */
-    static final Duration JUMP = Duration.ofMinutes(10);
+    static final Duration CLOCK_JUMP = Duration.ofMinutes(10);
 
     /** The same servers are lost and used over and over here, so none may come into quarantine. */
-    private static final String SETTINGS = "belay.calm.cool-down = 1s";
+    private static final String BASE_SETTINGS = "belay.calm.cool-down = 1s";
 
     /** With each server that comes or goes, so do votes. */
-    private static final String FIVE_VOTE = "\nbelay.cluster.voters = 5";
+    private static final String FIVE_VOTERS_SETTING = "\nbelay.cluster.voters = 5";
 
     private static final List<TestVm> VMS =
             List.of(
@@ -50,15 +50,15 @@ final class LabCluster implements TestedCluster {
                             .withDisk(TestVm.Disk.MIRRORED)
                             .withFastPath(true));
 
-    private static final Duration ALL_BACK = Duration.ofSeconds(30);
+    private static final Duration READY_TIMEOUT = Duration.ofSeconds(30);
 
-    private static final String PROGRAMS = "programs";
+    private static final String DEBIAN_VM = "programs";
 
     /** If there were more servers, the VMs' memory would become scarce on a small machine. */
-    private static final int MOST_SERVERS = 4;
+    private static final int MAX_SERVERS = 4;
 
     /** What changes in the cluster while things fail. A new cluster has no older nodes. */
-    enum Change {
+    enum ClusterChange {
         NOTHING,
         /** Nodes get this build instead of the last release, and that again. */
         UPDATE,
@@ -69,20 +69,20 @@ final class LabCluster implements TestedCluster {
     /**
      * What the lab is made of.
      *
-     * @param withPrograms one more VM at level SYSTEM, of Debian with nginx and PostgreSQL
+     * @param withDebianVm one more VM at level SYSTEM, of Debian with nginx and PostgreSQL
      * @param withLibvirt one more VM at level COMPONENT, adopted from libvirt
      * @param lease empty: as long as nodes have it by default
      */
     record Layout(
             int servers,
-            boolean withPrograms,
+            boolean withDebianVm,
             boolean withLibvirt,
-            Change change,
+            ClusterChange change,
             Optional<Duration> lease) {
         private String settings() {
-            return SETTINGS
-                    + (change == Change.JOIN ? FIVE_VOTE : "")
-                    + lease.map(time -> "\nbelay.lease.duration = %dms".formatted(time.toMillis()))
+            return BASE_SETTINGS
+                    + (change == ClusterChange.JOIN ? FIVE_VOTERS_SETTING : "")
+                    + lease.map(duration -> "\nbelay.lease.duration = %dms".formatted(duration.toMillis()))
                             .orElse("");
         }
     }
@@ -97,76 +97,76 @@ final class LabCluster implements TestedCluster {
         this.guests = List.copyOf(guests);
     }
 
-    static LabCluster up(Layout layout, Progress progress) {
+    static LabCluster start(Layout layout, ProgressListener progress) {
         var change = layout.change();
 
         var options =
-                LabOptions.of(NAME, layout.servers(), 1)
-                        .withPatience(PATIENCE)
+                LabOptions.of(LAB_NAME, layout.servers(), 1)
+                        .withStartupTimeout(TIMEOUT)
                         .withSettings(layout.settings())
                         .withFakeClock(true)
-                        .withJoining(change == Change.JOIN)
+                        .withJoining(change == ClusterChange.JOIN)
                         .withProgress(progress)
                         .boundToThisProcess();
-        if (change != Change.UPDATE) {
-            return up(
-                    layout.withLibvirt() ? LibvirtServer.in(options) : options,
+        if (change != ClusterChange.UPDATE) {
+            return start(
+                    layout.withLibvirt() ? LibvirtServer.withLibvirt(options) : options,
                     Optional.empty(),
                     layout,
                     progress);
         }
-        progress.say("installing the last release alongside this build");
+        progress.report("installing the last release alongside this build");
         var installations = Installations.of(options.nodes());
         try {
-            return up(installations.in(options), Optional.of(installations), layout, progress);
+            return start(installations.applyTo(options), Optional.of(installations), layout, progress);
         } catch (RuntimeException e) {
             installations.close();
             throw e;
         }
     }
 
-    private static LabCluster up(
+    private static LabCluster start(
             LabOptions options,
             Optional<Installations> installations,
             Layout layout,
-            Progress progress) {
+            ProgressListener progress) {
         var lab = Lab.up(options);
         try {
             // It is up before the others begin to take the processors.
-            var extra = new ArrayList<Guest>();
-            if (layout.withPrograms()) {
-                extra.add(programs(lab, progress));
+            var extraGuests = new ArrayList<Guest>();
+            if (layout.withDebianVm()) {
+                extraGuests.add(createDebianGuest(lab, progress));
             }
             if (layout.withLibvirt()) {
-                extra.add(adopted(lab));
+                extraGuests.add(createAdoptedGuest(lab));
             }
-            var small =
+            var testGuests =
                     VMS.stream()
                             // The last release has no fast path.
                             .filter(vm -> !vm.fastPath() || installations.isEmpty())
-                            .map(vm -> lab.vm(vm.withAwait(PATIENCE)))
+                            .map(vm -> lab.createVm(vm.withBootTimeout(TIMEOUT)))
                             .map(vm -> new Guest(vm.name(), vm.address()));
             return new LabCluster(
-                    lab, installations, Stream.concat(small, extra.stream()).toList());
+                    lab, installations, Stream.concat(testGuests, extraGuests.stream()).toList());
         } catch (RuntimeException e) {
             lab.close();
             throw e;
         }
     }
 
-    private static Guest adopted(Lab lab) {
+    private static Guest createAdoptedGuest(Lab lab) {
         var server = new LibvirtServer(lab, lab.servers().getFirst());
         var address = server.install("adopted", "/var/lib/libvirt/images/adopted.qcow2", "");
-        server.run(server.belay("vm adopt adopted --mirror"));
+        server.run(server.belayCommand("vm adopt adopted --mirror"));
         lab.post("/api/v1/vms/adopted/start");
-        lab.awaitGuest(address, PATIENCE);
+        lab.awaitGuest(address, TIMEOUT);
         return new Guest("adopted", address);
     }
 
-    private static Guest programs(Lab lab, Progress progress) {
-        var guest = DebianGuest.create(lab, PROGRAMS, progress);
-        lab.post("/api/v1/vms/" + PROGRAMS + "/protect?level=system");
-        return new Guest(PROGRAMS, guest.address(), new RealPrograms(guest));
+    private static Guest createDebianGuest(Lab lab, ProgressListener progress) {
+        var guest = DebianGuest.create(lab, DEBIAN_VM, progress);
+        lab.post("/api/v1/vms/" + DEBIAN_VM + "/protect?level=system");
+        return new Guest(DEBIAN_VM, guest.address(), new DebianGuestProtocol(guest));
     }
 
     @Override
@@ -195,33 +195,33 @@ final class LabCluster implements TestedCluster {
     }
 
     @Override
-    public Set<FaultKind> faults() {
-        var all = EnumSet.allOf(FaultKind.class);
-        if (!lab.hasDisks()) {
-            all.removeIf(kind -> kind.word().startsWith("disk-"));
+    public Set<FaultKind> supportedFaults() {
+        var faults = EnumSet.allOf(FaultKind.class);
+        if (!lab.hasDedicatedDisks()) {
+            faults.removeIf(kind -> kind.label().startsWith("disk-"));
         }
         if (installations.isEmpty()) {
-            all.remove(FaultKind.UPDATE);
+            faults.remove(FaultKind.UPDATE_NODE);
         }
-        if (!lab.letsJoin()) {
-            all.removeAll(Set.of(FaultKind.JOIN, FaultKind.REMOVE));
+        if (!lab.supportsJoining()) {
+            faults.removeAll(Set.of(FaultKind.ADD_SERVER, FaultKind.REMOVE_SERVER));
         }
-        return all;
+        return faults;
     }
 
     @Override
-    public Optional<DiskActions> diskActions(Recorder recorder) {
+    public Optional<DiskActions> diskActions(HistoryRecorder recorder) {
         return Optional.of(new DiskActions(lab, recorder));
     }
 
     @Override
-    public Mending vacate(String server) {
-        var mending = fail(FaultKind.POWER, "", server);
+    public Action takeOutOfService(String server) {
+        var undo = inject(FaultKind.POWER_LOSS, "", server);
         // Until then a VM may be told to start there, and must wait for its return (safety.md 20).
-        if (!Patience.insist(PATIENCE, () -> isFenced(server))) {
+        if (!StoppableWaiter.awaitIgnoringStop(TIMEOUT, () -> isFenced(server))) {
             throw new LabException(server + " was not fenced after its power cut");
         }
-        return mending;
+        return undo;
     }
 
     private boolean isFenced(String server) {
@@ -236,16 +236,16 @@ final class LabCluster implements TestedCluster {
 
     /** What was done to a server that left since needs no mending. */
     @Override
-    public Mending fail(FaultKind kind, String vm, String node) {
-        var mending = begin(kind, vm, node);
+    public Action inject(FaultKind kind, String vm, String node) {
+        var undo = applyFault(kind, vm, node);
         return () -> {
             if (lab.nodes().contains(node)) {
-                mending.mend();
+                undo.run();
             }
         };
     }
 
-    private Mending begin(FaultKind kind, String vm, String node) {
+    private Action applyFault(FaultKind kind, String vm, String node) {
         return switch (kind) {
             case QEMU_KILLED -> {
                 lab.qemus(vm).stream()
@@ -258,9 +258,9 @@ final class LabCluster implements TestedCluster {
                 lab.crash(node);
                 yield () -> {};
             }
-            case POWER -> {
+            case POWER_LOSS -> {
                 // The signal that kills waits for what a frozen disk holds up.
-                lab.repair(node, PartFault.Part.DISK);
+                lab.repair(node, ComponentFault.Component.DISK);
                 lab.kill(node);
                 yield () -> lab.start(node);
             }
@@ -269,75 +269,75 @@ final class LabCluster implements TestedCluster {
                 yield () -> lab.start(node);
             }
             case REBOOTED -> {
-                lab.repair(node, PartFault.Part.DISK);
+                lab.repair(node, ComponentFault.Component.DISK);
                 lab.shutDown(node);
                 yield () -> lab.start(node);
             }
-            case FROZEN -> {
+            case SERVER_FROZEN -> {
                 lab.pause(node);
                 yield () -> lab.resume(node);
             }
-            case CUT -> cut(node, Direction.BOTH);
-            case CUT_IN -> cut(node, Direction.IN);
-            case CUT_OUT -> cut(node, Direction.OUT);
-            case CUT_BETWEEN -> {
-                lab.cut(node, partner(vm, node), Direction.BOTH);
+            case PARTITION -> cutNetwork(node, Direction.BOTH);
+            case INBOUND_BLOCKED -> cutNetwork(node, Direction.IN);
+            case OUTBOUND_BLOCKED -> cutNetwork(node, Direction.OUT);
+            case PEER_LINK_CUT -> {
+                lab.cut(node, peerOf(vm, node), Direction.BOTH);
                 yield () -> lab.heal(node);
             }
-            case WIRE_SLOW -> {
-                lab.slow(node, SLOW_MEGABITS);
+            case LOW_BANDWIDTH -> {
+                lab.limitBandwidth(node, LOW_BANDWIDTH_MBPS);
                 yield () -> lab.heal(node);
             }
-            case WIRE_LOSES -> {
-                lab.lose(node);
+            case PACKET_LOSS -> {
+                lab.addPacketLoss(node);
                 yield () -> lab.heal(node);
             }
-            case CLOCK_AHEAD -> clock(node, JUMP);
-            case CLOCK_BEHIND -> clock(node, JUMP.negated());
-            case LOAD -> Load.begin();
-            case DISK_READ_ONLY -> fail(node, PartFault.DISK_READ_ONLY);
-            case DISK_ERROR -> fail(node, PartFault.DISK_ERROR);
-            case DISK_HANG -> fail(node, PartFault.DISK_HANG);
-            case DISK_FULL -> fail(node, PartFault.DISK_FULL);
-            case UPLINK_CARRIER -> fail(node, PartFault.UPLINK_CARRIER);
-            case UPLINK_SILENT -> fail(node, PartFault.UPLINK_SILENT);
-            case UPDATE -> {
+            case CLOCK_AHEAD -> shiftClock(node, CLOCK_JUMP);
+            case CLOCK_BEHIND -> shiftClock(node, CLOCK_JUMP.negated());
+            case CPU_LOAD -> CpuLoad.start();
+            case DISK_READ_ONLY -> failComponent(node, ComponentFault.DISK_READ_ONLY);
+            case DISK_ERROR -> failComponent(node, ComponentFault.DISK_ERROR);
+            case DISK_HANG -> failComponent(node, ComponentFault.DISK_HANG);
+            case DISK_FULL -> failComponent(node, ComponentFault.DISK_FULL);
+            case UPLINK_DOWN -> failComponent(node, ComponentFault.UPLINK_CARRIER);
+            case UPLINK_BLACKHOLE -> failComponent(node, ComponentFault.UPLINK_SILENT);
+            case UPDATE_NODE -> {
                 // The command refuses while a node is missing, so its operator waits for that.
-                boolean _ = Patience.insist(ALL_BACK, () -> lab.status().isReady());
-                yield NotDone.attempt(
-                        () -> installations.orElseThrow().update(lab, node), () -> {});
+                boolean _ = StoppableWaiter.awaitIgnoringStop(READY_TIMEOUT, () -> lab.status().isReady());
+                yield InjectionFailedException.attempt(
+                        () -> installations.orElseThrow().switchVersion(lab, node), () -> {});
             }
-            case JOIN -> NotDone.attempt(this::takeIn, () -> {});
-            case REMOVE -> NotDone.attempt(() -> remove(node), () -> {});
-            case STOPPED,
-                    SHUT_DOWN,
-                    PROTECTED,
-                    SWITCHED_OVER,
-                    MAINTAINED,
+            case ADD_SERVER -> InjectionFailedException.attempt(this::addServer, () -> {});
+            case REMOVE_SERVER -> InjectionFailedException.attempt(() -> removeServer(node), () -> {});
+            case VM_FORCED_STOP,
+                    VM_SHUTDOWN,
+                    LEVEL_CHANGE,
+                    SWITCHOVER,
+                    MAINTENANCE,
                     SNAPSHOT,
                     REVERT,
                     BACKUP,
-                    GROW ->
-                    throw new IllegalArgumentException(kind.word() + " is an operator action");
+                    GROW_DISK ->
+                    throw new IllegalArgumentException(kind.label() + " is an operator action");
         };
     }
 
-    private void takeIn() {
-        if (lab.servers().size() >= MOST_SERVERS) {
+    private void addServer() {
+        if (lab.servers().size() >= MAX_SERVERS) {
             throw new LabException("the lab already has the maximum number of servers");
         }
         lab.join();
     }
 
     /** No server can be spared if there are only two. */
-    private void remove(String server) {
+    private void removeServer(String server) {
         if (lab.servers().size() == 2) {
             lab.join();
         }
         lab.leave(server);
     }
 
-    private String partner(String vm, String node) {
+    private String peerOf(String vm, String node) {
         var pair =
                 lab.get("/api/v1/vms/" + vm).stream()
                         .flatMap(view -> Stream.of(view.path("primary"), view.path("secondary")))
@@ -349,19 +349,19 @@ final class LabCluster implements TestedCluster {
                 .orElseThrow();
     }
 
-    private Mending clock(String node, Duration ahead) {
-        lab.clock(node, ahead);
-        return () -> lab.clock(node, Duration.ZERO);
+    private Action shiftClock(String node, Duration offset) {
+        lab.shiftClock(node, offset);
+        return () -> lab.shiftClock(node, Duration.ZERO);
     }
 
-    private Mending cut(String node, Direction direction) {
+    private Action cutNetwork(String node, Direction direction) {
         lab.cut(node, direction);
         return () -> lab.heal(node);
     }
 
-    private Mending fail(String node, PartFault fault) {
+    private Action failComponent(String node, ComponentFault fault) {
         lab.fail(node, fault);
-        return () -> lab.repair(node, fault.part());
+        return () -> lab.repair(node, fault.component());
     }
 
     @Override
@@ -370,16 +370,16 @@ final class LabCluster implements TestedCluster {
     }
 
     @Override
-    public boolean enter(String server) {
-        return lab.nodes().contains(server) && Namespace.enter(lab.namespace(server));
+    public boolean enterNetworkOf(String server) {
+        return lab.nodes().contains(server) && NetworkNamespace.enter(lab.namespace(server));
     }
 
     @Override
-    public void keepLogs(Path folder) throws IOException {
+    public void saveLogs(Path directory) throws IOException {
         for (var node : lab.nodes()) {
             Files.copy(
                     lab.log(node),
-                    folder.resolve(node + ".log"),
+                    directory.resolve(node + ".log"),
                     StandardCopyOption.REPLACE_EXISTING);
         }
     }

@@ -1,6 +1,6 @@
 package dev.belay.chaos;
 
-import dev.belay.chaos.TestedCluster.Mending;
+import dev.belay.chaos.TargetCluster.Action;
 import java.util.EnumSet;
 import java.util.Optional;
 import java.util.Set;
@@ -10,9 +10,9 @@ import java.util.Set;
  * a minute, should nobody be left to mend it.
  */
 final class MachineFaults {
-    private static final int MOST_SECONDS = 60;
+    private static final int MAX_FAULT_SECONDS = 60;
 
-    private static final String FIND =
+    private static final String FIND_PROGRAMS_SCRIPT =
             """
             find_programs() { # <name> <words>: prints process ids; the leash beside a program has its words, too
               for process in /proc/[0-9]*; do
@@ -26,7 +26,7 @@ final class MachineFaults {
             """;
 
     /** Drops a machine's packets, but leaves the way in open for whoever mends that. */
-    private static final String DROP =
+    private static final String FILTER_SCRIPT =
             """
             nft -f - <<'rules'
             add table inet belay_chaos
@@ -48,65 +48,65 @@ final class MachineFaults {
             rules
             """;
 
-    private static final String HEAL = "nft delete table inet belay_chaos";
-    private static final String LOSE = "numgen random mod 100 < 5 drop";
-    private static final String NOTHING = "";
+    private static final String REMOVE_FILTER = "nft delete table inet belay_chaos";
+    private static final String PACKET_LOSS_RULE = "numgen random mod 100 < 5 drop";
+    private static final String NO_RULE = "";
 
-    private final Reach reach;
+    private final RemoteShell shell;
 
-    MachineFaults(Reach reach) {
-        this.reach = reach;
+    MachineFaults(RemoteShell shell) {
+        this.shell = shell;
     }
 
-    static Set<FaultKind> all() {
+    static Set<FaultKind> supportedFaults() {
         return EnumSet.of(
                 FaultKind.QEMU_KILLED,
                 FaultKind.NODE_KILLED,
-                FaultKind.CUT,
-                FaultKind.CUT_IN,
-                FaultKind.CUT_OUT,
-                FaultKind.WIRE_LOSES,
-                FaultKind.LOAD);
+                FaultKind.PARTITION,
+                FaultKind.INBOUND_BLOCKED,
+                FaultKind.OUTBOUND_BLOCKED,
+                FaultKind.PACKET_LOSS,
+                FaultKind.CPU_LOAD);
     }
 
     /** Begins a fault; empty: it is none that scripts can make. */
-    Optional<Mending> begin(FaultKind kind, String vm, String node) {
+    Optional<Action> inject(FaultKind kind, String vm, String node) {
         return switch (kind) {
             case QEMU_KILLED -> Optional.of(kill(node, "qemu-system-", "-name guest=" + vm + " "));
             case NODE_KILLED -> Optional.of(kill(node, "java", " node --config "));
-            case CUT -> Optional.of(cut(node, "drop", "drop"));
-            case CUT_IN -> Optional.of(cut(node, "drop", NOTHING));
-            case CUT_OUT -> Optional.of(cut(node, NOTHING, "drop"));
-            case WIRE_LOSES -> Optional.of(cut(node, LOSE, LOSE));
-            case LOAD -> {
-                reach.run(
+            case PARTITION -> Optional.of(filterPackets(node, "drop", "drop"));
+            case INBOUND_BLOCKED -> Optional.of(filterPackets(node, "drop", NO_RULE));
+            case OUTBOUND_BLOCKED -> Optional.of(filterPackets(node, NO_RULE, "drop"));
+            case PACKET_LOSS -> Optional.of(filterPackets(node, PACKET_LOSS_RULE, PACKET_LOSS_RULE));
+            case CPU_LOAD -> {
+                shell.run(
                         node,
                         "for one in $(seq \"$(nproc)\"); do timeout %d sh -c 'while :; do :; done' %s & done"
-                                .formatted(MOST_SECONDS, "belay-chaos </dev/null >/dev/null 2>&1"));
+                                .formatted(MAX_FAULT_SECONDS, "belay-chaos </dev/null >/dev/null 2>&1"));
                 yield Optional.of(() ->
-                        reach.run(node, FIND + "kill $(find_programs timeout belay-chaos) || :"));
+                        shell.run(node, FIND_PROGRAMS_SCRIPT + "kill $(find_programs timeout belay-chaos) || :"));
             }
             default -> Optional.empty();
         };
     }
 
-    private Mending kill(String node, String program, String words) {
-        reach.run(node, FIND + "kill -KILL $(find_programs '%s' '%s')".formatted(program, words));
+    private Action kill(String node, String program, String args) {
+        shell.run(node, FIND_PROGRAMS_SCRIPT + "kill -KILL $(find_programs '%s' '%s')".formatted(program, args));
         return () -> {};
     }
 
-    private Mending cut(String node, String in, String out) {
-        return NotDone.attempt(
-                () -> reach.run(node, undoneLater(HEAL) + DROP.formatted(in, out)),
-                () -> reach.run(node, HEAL + " 2>/dev/null || :"));
+    private Action filterPackets(String node, String inputRule, String outputRule) {
+        return InjectionFailedException.attempt(
+                () -> shell.run(node, delayedUndoScript(REMOVE_FILTER) + FILTER_SCRIPT.formatted(inputRule, outputRule)),
+                () -> shell.run(node, REMOVE_FILTER + " 2>/dev/null || :"));
     }
 
     /**
      * A script that undoes the fault after a while. It begins before the fault does: from then on
      * nobody may reach that machine.
      */
-    private static String undoneLater(String undo) {
+    private static String delayedUndoScript(String undo) {
         return "setsid sh -c 'sleep %d; %s' </dev/null >/dev/null 2>&1 &\n"
-                .formatted(MOST_SECONDS, undo);
+                .formatted(MAX_FAULT_SECONDS, undo);
     }
 }

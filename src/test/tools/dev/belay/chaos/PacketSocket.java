@@ -15,50 +15,50 @@ final class PacketSocket implements AutoCloseable {
     private static final int ADD_MEMBERSHIP = 1;
     private static final int IGNORE_OUTGOING = 23;
     private static final short PROMISCUOUS = 1;
-    private static final int LONGEST_FRAME = 128;
-    private static final ByteBuffer WHERE_IT_IS_BOUND = ByteBuffer.allocate(0);
+    private static final int MAX_FRAME_BYTES = 128;
+    private static final ByteBuffer NO_DESTINATION = ByteBuffer.allocate(0);
 
     private final KernelSocket socket;
 
     /**
-     * @param patience how long each {@link #receive} waits
+     * @param receiveTimeout how long each {@link #receive} waits
      */
-    PacketSocket(int interfaceIndex, Duration patience) throws IOException {
+    PacketSocket(int interfaceIndex, Duration receiveTimeout) throws IOException {
         socket = KernelSocket.open(AF_PACKET, Short.reverseBytes(ARP));
         try {
-            socket.waitFor(patience);
+            socket.setReceiveTimeout(receiveTimeout);
             socket.bind(
-                    structure(20)
+                    nativeStruct(20)
                             .putShort((short) AF_PACKET)
                             .putShort(Short.reverseBytes(ARP))
                             .putInt(interfaceIndex)
                             .clear());
             // The socket also has to take what is sent to others, as answers go to addresses that
             // nobody has.
-            socket.set(
+            socket.setOption(
                     SOL_PACKET,
                     ADD_MEMBERSHIP,
-                    structure(16).putInt(interfaceIndex).putShort(PROMISCUOUS).clear());
-            socket.set(SOL_PACKET, IGNORE_OUTGOING, structure(4).putInt(1).clear());
+                    nativeStruct(16).putInt(interfaceIndex).putShort(PROMISCUOUS).clear());
+            socket.setOption(SOL_PACKET, IGNORE_OUTGOING, nativeStruct(4).putInt(1).clear());
         } catch (IOException e) {
             socket.close();
             throw e;
         }
     }
 
-    private static ByteBuffer structure(int bytes) {
+    private static ByteBuffer nativeStruct(int bytes) {
         return ByteBuffer.allocate(bytes).order(ByteOrder.nativeOrder());
     }
 
     void send(byte[] frame) throws IOException {
-        socket.send(ByteBuffer.wrap(frame), 0, WHERE_IT_IS_BOUND);
+        socket.send(ByteBuffer.wrap(frame), 0, NO_DESTINATION);
     }
 
     /** The next frame; empty: none came in time. */
     Optional<byte[]> receive() throws IOException {
         try {
-            return Optional.of(socket.receive(LONGEST_FRAME).array());
-        } catch (KernelSocket.NothingHeard _) {
+            return Optional.of(socket.receive(MAX_FRAME_BYTES).array());
+        } catch (KernelSocket.ReceiveTimeoutException _) {
             return Optional.empty();
         }
     }

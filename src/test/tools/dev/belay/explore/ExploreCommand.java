@@ -1,6 +1,6 @@
 package dev.belay.explore;
 
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,15 +27,15 @@ import picocli.CommandLine.TypeConversionException;
         })
 public final class ExploreCommand implements Callable<Integer> {
     /** The levels that are built. */
-    static final class LevelWord implements ITypeConverter<Level> {
+    static final class LevelConverter implements ITypeConverter<ProtectionLevel> {
         @Override
-        public Level convert(String word) {
-            return Stream.of(Level.RESTART, Level.SYSTEM)
-                    .filter(level -> level.name().equalsIgnoreCase(word))
+        public ProtectionLevel convert(String text) {
+            return Stream.of(ProtectionLevel.RESTART, ProtectionLevel.SYSTEM)
+                    .filter(level -> level.name().equalsIgnoreCase(text))
                     .findFirst()
                     .orElseThrow(() ->
                             new TypeConversionException(
-                                    "must be restart or system, not '%s'".formatted(word)));
+                                    "must be restart or system, not '%s'".formatted(text)));
         }
     }
 
@@ -50,20 +50,20 @@ public final class ExploreCommand implements Callable<Integer> {
             names = "--steps",
             paramLabel = "N",
             description = "Total number of random steps. Default: ${DEFAULT-VALUE}.")
-    private long steps = 500_000;
+    private long maxSteps = 500_000;
 
     @Option(
             names = "--runs",
             paramLabel = "N",
             description = "Maximum number of random runs. Default: limited only by --steps.")
-    private long runs = Long.MAX_VALUE;
+    private long maxRuns = Long.MAX_VALUE;
 
     @Option(
             names = "--length",
             paramLabel = "N",
             description =
                     "Steps per random run before all faults are repaired. Default: ${DEFAULT-VALUE}.")
-    private int length = 1500;
+    private int stepsPerRun = 1500;
 
     @Option(
             names = "--servers",
@@ -89,28 +89,28 @@ public final class ExploreCommand implements Callable<Integer> {
             paramLabel = "N",
             description =
                     "Maximum faults per path in the exhaustive search. Default: ${DEFAULT-VALUE}.")
-    private int faults = 2;
+    private int maxFaults = 2;
 
     @Option(
             names = "--states",
             paramLabel = "N",
             description = "Maximum states in the exhaustive search. Default: ${DEFAULT-VALUE}.")
-    private long states = 1_000_000;
+    private long maxStates = 1_000_000;
 
     @Option(
             names = "--level",
             paramLabel = "LEVEL",
-            converter = LevelWord.class,
+            converter = LevelConverter.class,
             description =
                     "Protection level: restart, or system for lockstep. Default: ${DEFAULT-VALUE}.")
-    private Level level = Level.RESTART;
+    private ProtectionLevel level = ProtectionLevel.RESTART;
 
     @Option(
             names = "--from",
             paramLabel = "WHERE",
             description =
                     "Initial state for the exhaustive search at level system or with --mirrored: ${COMPLETION-CANDIDATES}. Default: each in turn.")
-    private List<Beginning> from = new ArrayList<>();
+    private List<InitialState> initialStates = new ArrayList<>();
 
     @Option(names = "--mirrored", description = "Use mirrored disks at level restart.")
     private boolean mirrored;
@@ -119,25 +119,25 @@ public final class ExploreCommand implements Callable<Integer> {
             names = "--maintenance",
             description =
                     "Occasionally put servers into maintenance mode, which live-migrates their VMs.")
-    private boolean maintenance;
+    private boolean withMaintenance;
 
     @Option(
             names = "--operator",
             description =
                     "Occasionally change the servers' lease terms and disarm automatic failover.")
-    private boolean operator;
+    private boolean withOperator;
 
     @Option(names = "--shared", description = "Use shared disks.")
-    private boolean shared;
+    private boolean sharedDisks;
 
     @Option(names = "--no-agents", description = "Run without fence agents.")
-    private boolean noAgents;
+    private boolean noFenceAgents;
 
     @Option(
             names = "--off",
             paramLabel = "RULE",
             description = "Disable a safety rule: ${COMPLETION-CANDIDATES}. May be repeated.")
-    private List<Rule> off = new ArrayList<>();
+    private List<Rule> disabledRules = new ArrayList<>();
 
     @Option(
             names = "--each-rule",
@@ -149,168 +149,168 @@ public final class ExploreCommand implements Callable<Integer> {
             names = "--replay",
             paramLabel = "TRACE",
             description = "Replay a trace, given inline or as a file, and print each step.")
-    private String replay = "";
+    private String traceToReplay = "";
 
     @CommandLine.Spec
     private CommandLine.Model.CommandSpec spec;
 
-    private long shown;
+    private long lastReportNanos;
 
     @Override
     public Integer call() {
-        if (!replay.isEmpty()) {
+        if (!traceToReplay.isEmpty()) {
             return replay();
         }
-        if (servers < 2 || servers > Setup.MOST || vms < 1 || vms > Setup.MOST) {
+        if (servers < 2 || servers > WorldConfig.MAX_SERVERS_OR_VMS || vms < 1 || vms > WorldConfig.MAX_SERVERS_OR_VMS) {
             throw new CommandLine.ParameterException(
                     spec.commandLine(),
                     "The explorer supports 2 to 8 servers and 1 to 8 VMs, not %d and %d"
                             .formatted(servers, vms));
         }
-        if ((level == Level.SYSTEM || mirrored) && shared) {
+        if ((level == ProtectionLevel.SYSTEM || mirrored) && sharedDisks) {
             throw new CommandLine.ParameterException(
                     spec.commandLine(),
                     "--shared cannot be used at level system or with --mirrored, where each server has its own disk copy");
         }
         var out = spec.commandLine().getOut();
         if (eachRule) {
-            return eachRule();
+            return disableEachRule();
         }
-        off.forEach(rule -> out.printf("off: %s (safety.md %s)%n", rule, rule.number()));
-        return (depth == 0 || searchAll()) && (steps == 0 || searchRandom()) ? 0 : 1;
+        disabledRules.forEach(rule -> out.printf("off: %s (safety.md %s)%n", rule, rule.ruleNumbers()));
+        return (depth == 0 || searchExhaustively()) && (maxSteps == 0 || searchRandomly()) ? 0 : 1;
     }
 
     /** The table of docs/developer/explorer.md. */
-    private int eachRule() {
-        for (var rule : mirrored ? Hunt.ofMirrors() : Hunt.rules(level)) {
-            var without = EnumSet.of(rule);
-            var setup = mirrored ? Hunt.mirrored(without) : Hunt.setup(without);
-            var found = Hunt.random(setup, seed, length, taken -> taken < steps);
-            say(
-                    found.map(it ->
+    private int disableEachRule() {
+        for (var rule : mirrored ? CounterexampleSearch.mirrorRules() : CounterexampleSearch.rules(level)) {
+            var disabled = EnumSet.of(rule);
+            var config = mirrored ? CounterexampleSearch.mirroredConfig(disabled) : CounterexampleSearch.configFor(disabled);
+            var counterexample = CounterexampleSearch.search(config, seed, stepsPerRun, stepsTaken -> stepsTaken < maxSteps);
+            print(
+                    counterexample.map(example ->
                                     "%s (%s): %d steps; seed %d, after %,d steps: %s%n    %s"
                                             .formatted(
                                                     rule,
-                                                    rule.number(),
-                                                    it.trace().steps().size(),
-                                                    it.seed(),
-                                                    it.steps(),
-                                                    it.law(),
-                                                    it.trace()))
+                                                    rule.ruleNumbers(),
+                                                    example.trace().steps().size(),
+                                                    example.seed(),
+                                                    example.steps(),
+                                                    example.violation(),
+                                                    example.trace()))
                             .orElse(
                                     "%s (%s): no violation in %,d steps"
-                                            .formatted(rule, rule.number(), steps)));
+                                            .formatted(rule, rule.ruleNumbers(), maxSteps)));
         }
         return 0;
     }
 
-    private void say(String line) {
+    private void print(String line) {
         spec.commandLine().getOut().println(line);
         spec.commandLine().getOut().flush();
     }
 
-    private boolean searchAll() {
-        if (level == Level.RESTART && maintenance && from.isEmpty()) {
-            return searchAll(Beginning.MIGRATING);
+    private boolean searchExhaustively() {
+        if (level == ProtectionLevel.RESTART && withMaintenance && initialStates.isEmpty()) {
+            return searchExhaustively(InitialState.MIGRATING);
         }
-        if (level == Level.RESTART && !mirrored) {
-            return searchAll(Beginning.RUNNING);
+        if (level == ProtectionLevel.RESTART && !mirrored) {
+            return searchExhaustively(InitialState.RUNNING);
         }
-        var all = from.isEmpty() ? Beginning.OF_PAIRS : from;
-        return all.stream().allMatch(this::searchAll);
+        var startStates = initialStates.isEmpty() ? InitialState.PAIR_STATES : initialStates;
+        return startStates.stream().allMatch(this::searchExhaustively);
     }
 
-    private boolean searchAll(Beginning beginning) {
-        var setup = setup(2, 1).coarse();
-        var search = new BreadthFirst(depth, states, this::say);
-        long began = System.nanoTime();
-        var result = search.run(setup, beginning, faults);
-        say(
+    private boolean searchExhaustively(InitialState initialState) {
+        var config = config(2, 1).withCoarseTicks();
+        var search = new BreadthFirstSearch(depth, maxStates, this::print);
+        long startNanos = System.nanoTime();
+        var result = search.run(config, initialState, maxFaults);
+        print(
                 "exhaustive search with 2 servers, a witness and a VM %s, up to depth %d with %d faults: %,d states, %,d steps, %,d states per second%s"
                         .formatted(
-                                beginning.words(),
+                                initialState.description(),
                                 result.depth(),
-                                faults,
+                                maxFaults,
                                 result.states(),
                                 result.steps(),
-                                perSecond(result.states(), began),
+                                perSecond(result.states(), startNanos),
                                 result.complete() || result.violation().isPresent()
                                         ? ""
                                         : ", stopped at the --states limit"));
         result.violation()
-                .ifPresent(violation -> tell(Trace.of(setup, false, violation), violation));
+                .ifPresent(violation -> reportViolation(Trace.of(config, false, violation), violation));
         return result.violation().isEmpty();
     }
 
-    private Setup setup(int ofServers, int ofVms) {
-        return Setup.of(ofServers, ofVms, level, Setup.parse(off))
-                .with(!noAgents, shared)
-                .mirrored(mirrored)
-                .maintained(maintenance)
-                .operated(operator);
+    private WorldConfig config(int serverCount, int vmCount) {
+        return WorldConfig.of(serverCount, vmCount, level, WorldConfig.toRuleSet(disabledRules))
+                .withHardware(!noFenceAgents, sharedDisks)
+                .withMirrors(mirrored)
+                .withMaintenance(withMaintenance)
+                .withOperator(withOperator);
     }
 
-    private static long perSecond(long count, long began) {
-        return count * 1_000_000_000L / Math.max(1, System.nanoTime() - began);
+    private static long perSecond(long count, long startNanos) {
+        return count * 1_000_000_000L / Math.max(1, System.nanoTime() - startNanos);
     }
 
-    private boolean searchRandom() {
-        var setup = setup(servers, vms);
-        long began = System.nanoTime();
-        long taken = 0;
+    private boolean searchRandomly() {
+        var config = config(servers, vms);
+        long startNanos = System.nanoTime();
+        long stepsTaken = 0;
         long run = 0;
-        while (taken < steps && run < runs) {
-            var walk = new RandomWalk(setup, seed + run);
-            var violation = walk.run(length);
-            taken += walk.taken();
+        while (stepsTaken < maxSteps && run < maxRuns) {
+            var walk = new RandomWalk(config, seed + run);
+            var violation = walk.run(stepsPerRun);
+            stepsTaken += walk.stepCount();
             if (violation.isPresent()) {
-                say("seed %d".formatted(seed + run));
-                tell(Trace.of(setup, true, violation.get()), violation.get());
+                print("seed %d".formatted(seed + run));
+                reportViolation(Trace.of(config, true, violation.get()), violation.get());
                 return false;
             }
             run++;
             long now = System.nanoTime();
-            if (now - shown > 2_000_000_000L) {
-                shown = now;
-                say(
+            if (now - lastReportNanos > 2_000_000_000L) {
+                lastReportNanos = now;
+                print(
                         "random: %,d runs, %,d of %,d steps, %,d steps per second"
-                                .formatted(run, taken, steps, perSecond(taken, began)));
+                                .formatted(run, stepsTaken, maxSteps, perSecond(stepsTaken, startNanos)));
             }
         }
-        say(
+        print(
                 "random runs with %d servers and %d VMs at level %s%s from seed %d: %,d runs, %,d steps, %,d steps per second; all invariants held"
                         .formatted(
                                 servers,
                                 vms,
                                 level,
                                 (mirrored ? " with mirrored disks" : "")
-                                        + (maintenance ? " with maintenance" : "")
-                                        + (operator ? " with an operator" : ""),
+                                        + (withMaintenance ? " with maintenance" : "")
+                                        + (withOperator ? " with an operator" : ""),
                                 seed,
                                 run,
-                                taken,
-                                perSecond(taken, began)));
+                                stepsTaken,
+                                perSecond(stepsTaken, startNanos)));
         return true;
     }
 
-    private void tell(Trace trace, RandomWalk.Violation violation) {
-        say("BROKEN after " + violation.steps().size() + " steps: " + violation.law());
-        var shown = trace;
-        if (!trace.atRest()) {
-            shown = trace.shortened(violation.law());
-            say("shortened to " + shown.steps().size() + " steps:");
+    private void reportViolation(Trace trace, RandomWalk.Violation violation) {
+        print("BROKEN after " + violation.steps().size() + " steps: " + violation.message());
+        var reportedTrace = trace;
+        if (!trace.checksLiveness()) {
+            reportedTrace = trace.shortened(violation.message());
+            print("shortened to " + reportedTrace.steps().size() + " steps:");
         }
-        shown.replay(60, this::say);
-        say("replay with: ./belay explore --replay '" + shown + "'");
+        reportedTrace.replay(60, this::print);
+        print("replay with: ./belay explore --replay '" + reportedTrace + "'");
     }
 
     private int replay() {
         try {
-            var file = Path.of(replay.contains(";") ? "." : replay);
-            var text = Files.isRegularFile(file) ? Files.readString(file) : replay;
-            var broken = Trace.parse(text).replay(Integer.MAX_VALUE, this::say);
-            say(broken.map(law -> "BROKEN: " + law).orElse("all invariants held"));
-            return broken.isPresent() ? 1 : 0;
+            var file = Path.of(traceToReplay.contains(";") ? "." : traceToReplay);
+            var text = Files.isRegularFile(file) ? Files.readString(file) : traceToReplay;
+            var violation = Trace.parse(text).replay(Integer.MAX_VALUE, this::print);
+            print(violation.map(message -> "BROKEN: " + message).orElse("all invariants held"));
+            return violation.isPresent() ? 1 : 0;
         } catch (IOException | IllegalArgumentException e) {
             throw new CommandLine.ParameterException(
                     spec.commandLine(), String.valueOf(e.getMessage()), e);
@@ -321,7 +321,7 @@ public final class ExploreCommand implements Callable<Integer> {
         return new CommandLine(new ExploreCommand()).setCaseInsensitiveEnumValuesAllowed(true);
     }
 
-    public static void main(String[] words) {
-        System.exit(commandLine().execute(words));
+    public static void main(String[] args) {
+        System.exit(commandLine().execute(args));
     }
 }

@@ -8,7 +8,7 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.model.Incarnation;
 import java.util.List;
 
-/** Something on its way. Servers and VMs by their number in {@link Setup}. */
+/** Something on its way. Servers and VMs by their number in {@link WorldConfig}. */
 sealed interface Message {
     record ToVm(int vm, VmInput input) implements Message {}
 
@@ -16,23 +16,23 @@ sealed interface Message {
 
     record ToNode(int server, IncarnationInput input) implements Message {}
 
-    record Order(int server, VmAction.Order order) implements Message {}
+    record CommandToNode(int server, VmAction.ReplicaCommand command) implements Message {}
 
     record Welcome(int server, ServerState.Server admitted) implements Message {}
 
     /**
      * The journal's answer to a server that asked for its lease.
      *
-     * @param sent when it asked, on its own clock
+     * @param requestedAt when it asked, on its own clock
      */
-    record LeaseReply(int server, Incarnation incarnation, boolean granted, int sent)
+    record LeaseReply(int server, Incarnation incarnation, boolean granted, int requestedAt)
             implements Message {}
 
     /** An append that its writer has given up, and that may still be stored. */
-    record LateAppend(Pid pid, int base, List<Object> events) implements Message {}
+    record LateAppend(EntityId entityId, int expectedSeq, List<Object> events) implements Message {}
 
     /** A persistence id. */
-    record Pid(boolean vm, int index) {}
+    record EntityId(boolean isVm, int index) {}
 
     /**
      * @param from the node that sent it

@@ -1,63 +1,63 @@
 package dev.belay.explore;
 
 import dev.belay.decision.VmInput;
-import dev.belay.explore.World.Jvm;
+import dev.belay.explore.World.JvmState;
 import java.util.List;
 
 /** What happens to nodes and to the processes on servers. */
 final class NodeSteps {
     private final World world;
-    private final Mechanics mechanics;
+    private final EntityRuntime entityRuntime;
 
-    NodeSteps(World world, Mechanics mechanics) {
+    NodeSteps(World world, EntityRuntime entityRuntime) {
         this.world = world;
-        this.mechanics = mechanics;
+        this.entityRuntime = entityRuntime;
     }
 
     // ---- nodes
 
-    boolean node(Step step) {
+    boolean applyNodeStep(Step step) {
         int node = step.a();
         return switch (step.verb()) {
-            case CRASH -> world.jvms[node] != Jvm.DOWN && world.hasPower(node) && crash(node);
-            case START -> world.jvms[node] == Jvm.DOWN && world.hasPower(node) && start(node);
-            case FREEZE -> change(node, Jvm.UP, Jvm.STOPPED);
-            case THAW -> change(node, Jvm.STOPPED, Jvm.UP);
-            case POWER_OFF -> world.machines[node].powered && powerOff(world.machines[node]);
+            case CRASH -> world.jvmStates[node] != JvmState.DOWN && world.hasPower(node) && crash(node);
+            case START -> world.jvmStates[node] == JvmState.DOWN && world.hasPower(node) && start(node);
+            case FREEZE -> changeJvmState(node, JvmState.UP, JvmState.PAUSED);
+            case THAW -> changeJvmState(node, JvmState.PAUSED, JvmState.UP);
+            case POWER_OFF -> world.servers[node].poweredOn && powerOff(world.servers[node]);
             case POWER_ON -> {
-                if (world.machines[node].powered) {
+                if (world.servers[node].poweredOn) {
                     yield false;
                 }
-                world.machines[node].powerOn();
+                world.servers[node].powerOn();
                 yield true;
             }
             case CUT -> {
-                world.outCut[node] |= (step.b() & 1) != 0;
-                world.inCut[node] |= (step.b() & 2) != 0;
+                world.outboundCut[node] |= (step.b() & 1) != 0;
+                world.inboundCut[node] |= (step.b() & 2) != 0;
                 yield true;
             }
             case MEND -> {
-                boolean cut = world.isCut(node) || world.nets[node] != World.MAIN;
-                world.nets[node] = World.MAIN;
-                world.outCut[node] = false;
-                world.inCut[node] = false;
-                yield cut;
+                boolean wasCut = world.isDisconnected(node) || world.partitions[node] != World.MAIN_PARTITION;
+                world.partitions[node] = World.MAIN_PARTITION;
+                world.outboundCut[node] = false;
+                world.inboundCut[node] = false;
+                yield wasCut;
             }
             case ISLAND -> {
-                int before = world.nets[node];
-                world.nets[node] = step.b() == 1 ? World.MAIN | World.ISLAND : World.ISLAND;
-                yield before != world.nets[node];
+                int before = world.partitions[node];
+                world.partitions[node] = step.b() == 1 ? World.MAIN_PARTITION | World.ISOLATED_PARTITION : World.ISOLATED_PARTITION;
+                yield before != world.partitions[node];
             }
-            case SLIP -> slip(node, step.b());
+            case SLIP -> driftClock(node, step.b());
             default -> throw new IllegalArgumentException(step.toString());
         };
     }
 
     private boolean crash(int node) {
         if (node == 0) {
-            world.jvms[0] = Jvm.DOWN;
+            world.jvmStates[0] = JvmState.DOWN;
         } else {
-            world.machines[node - 1].processEnds(world);
+            world.servers[node - 1].stopNodeProcess(world);
         }
         world.entities.removeIf(entity -> entity.node == node);
         return true;
@@ -65,117 +65,117 @@ final class NodeSteps {
 
     private boolean start(int node) {
         if (node == 0) {
-            world.jvms[0] = Jvm.UP;
+            world.jvmStates[0] = JvmState.UP;
         } else {
-            world.machines[node - 1].processStarts(world);
+            world.servers[node - 1].startNodeProcess(world);
         }
         return true;
     }
 
-    private boolean change(int node, Jvm from, Jvm to) {
-        if (world.jvms[node] != from) {
+    private boolean changeJvmState(int node, JvmState from, JvmState to) {
+        if (world.jvmStates[node] != from) {
             return false;
         }
-        world.jvms[node] = to;
+        world.jvmStates[node] = to;
         return true;
     }
 
-    boolean powerOff(Machine machine) {
-        if (machine.powered) {
-            machine.powerOff(world);
-            world.entities.removeIf(entity -> entity.node == machine.node());
+    boolean powerOff(ServerModel server) {
+        if (server.poweredOn) {
+            server.powerOff(world);
+            world.entities.removeIf(entity -> entity.node == server.nodeIndex());
         }
         return true;
     }
 
     /** Clocks run apart, but not more than the margin allows for. */
-    private boolean slip(int node, int by) {
-        if (world.steady[node] < world.setup.slipEvery() || Math.abs(by) != 1) {
+    private boolean driftClock(int node, int ticks) {
+        if (world.ticksSinceDrift[node] < world.config.minDriftInterval() || Math.abs(ticks) != 1) {
             return false;
         }
-        world.steady[node] = 0;
-        world.clocks[node] += by;
+        world.ticksSinceDrift[node] = 0;
+        world.clocks[node] += ticks;
         if (node > 0) {
-            world.machines[node - 1].processes.passTime(world);
+            world.servers[node - 1].hypervisor.fireWatchdogs(world);
         }
         return true;
     }
 
     // ---- processes
 
-    boolean processes(Step step) {
-        var machine = world.machines[step.a()];
-        var all = machine.processes.all;
-        if (!machine.powered) {
+    boolean applyProcessStep(Step step) {
+        var server = world.servers[step.a()];
+        var qemus = server.hypervisor.qemus;
+        if (!server.poweredOn) {
             return false;
         }
         if (step.verb() == Step.Verb.SUSPEND || step.verb() == Step.Verb.RESUME) {
-            return suspend(machine, step.verb() == Step.Verb.SUSPEND);
+            return setSuspended(server, step.verb() == Step.Verb.SUSPEND);
         }
-        if (all.size() <= step.b()) {
+        if (qemus.size() <= step.b()) {
             return false;
         }
-        var qemu = all.get(step.b());
+        var qemu = qemus.get(step.b());
         return switch (step.verb()) {
-            case STOP_QEMU -> change(all, step.b(), qemu, qemu.held(true));
+            case STOP_QEMU -> replace(qemus, step.b(), qemu, qemu.withSuspended(true));
             case CONTINUE_QEMU ->
-                    change(
-                            all,
+                    replace(
+                            qemus,
                             step.b(),
                             qemu,
-                            qemu.continued(world.setup.holds(Rule.STAYS_PAUSED)));
-            case STOP_LEASH -> change(all, step.b(), qemu, qemu.leash(Qemu.Leash.STOPPED));
-            case CONTINUE_LEASH -> change(all, step.b(), qemu, qemu.leash(Qemu.Leash.WATCHES));
+                            qemu.afterSigcont(world.config.isEnabled(Rule.STAYS_PAUSED)));
+            case STOP_LEASH -> replace(qemus, step.b(), qemu, qemu.withWatchdog(QemuModel.WatchdogState.STOPPED));
+            case CONTINUE_LEASH -> replace(qemus, step.b(), qemu, qemu.withWatchdog(QemuModel.WatchdogState.RUNNING));
             case KILL_LEASH -> {
                 // QEMU's parent: its death is QEMU's.
-                if (world.setup.holds(Rule.LEASH)) {
-                    machine.processes.kill(world, qemu, VmInput.Cause.DIED);
+                if (world.config.isEnabled(Rule.LEASH)) {
+                    server.hypervisor.kill(world, qemu, VmInput.Cause.DIED);
                 } else {
-                    all.set(step.b(), qemu.leash(Qemu.Leash.GONE));
+                    qemus.set(step.b(), qemu.withWatchdog(QemuModel.WatchdogState.KILLED));
                 }
                 yield true;
             }
             case KILL_QEMU -> {
-                machine.processes.kill(world, qemu, VmInput.Cause.DIED);
+                server.hypervisor.kill(world, qemu, VmInput.Cause.DIED);
                 yield true;
             }
             case POWERS_OFF -> {
                 // Two in lockstep end together: what the second one does first is not heard.
-                if (qemu.part().isFirst()) {
-                    mechanics.switchesOff(machine, qemu);
-                } else if (!qemu.part().isSecond()) {
-                    machine.processes.kill(world, qemu, VmInput.Cause.POWERED_OFF);
+                if (qemu.role().isPrimary()) {
+                    entityRuntime.onGuestPoweredOff(server, qemu);
+                } else if (!qemu.role().isSecondary()) {
+                    server.hypervisor.kill(world, qemu, VmInput.Cause.POWERED_OFF);
                 }
-                yield !qemu.part().isSecond();
+                yield !qemu.role().isSecondary();
             }
             case PANIC, DISK_FAILS -> {
-                mechanics.trouble(machine, qemu, step.verb() == Step.Verb.DISK_FAILS);
+                entityRuntime.reportProblem(server, qemu, step.verb() == Step.Verb.DISK_FAILS);
                 yield true;
             }
             default -> throw new IllegalArgumentException(step.toString());
         };
     }
 
-    private static boolean change(List<Qemu> all, int index, Qemu before, Qemu after) {
-        all.set(index, after);
+    private static boolean replace(List<QemuModel> qemus, int index, QemuModel before, QemuModel after) {
+        qemus.set(index, after);
         return !before.equals(after);
     }
 
     /** What was asleep goes on at once; what is due is done with the next tick. */
-    private boolean suspend(Machine machine, boolean asleep) {
-        int node = machine.node();
-        if (world.jvms[node] == (asleep ? Jvm.STOPPED : Jvm.UP)) {
+    private boolean setSuspended(ServerModel server, boolean suspended) {
+        int node = server.nodeIndex();
+        if (world.jvmStates[node] == (suspended ? JvmState.PAUSED : JvmState.UP)) {
             return false;
         }
-        if (world.jvms[node] != Jvm.DOWN) {
-            world.jvms[node] = asleep ? Jvm.STOPPED : Jvm.UP;
+        if (world.jvmStates[node] != JvmState.DOWN) {
+            world.jvmStates[node] = suspended ? JvmState.PAUSED : JvmState.UP;
         }
-        machine.processes.all.replaceAll(qemu ->
-                qemu.held(asleep)
-                        .leash(
-                                qemu.leash() == Qemu.Leash.GONE
-                                        ? Qemu.Leash.GONE
-                                        : asleep ? Qemu.Leash.STOPPED : Qemu.Leash.WATCHES));
+        server.hypervisor.qemus.replaceAll(qemu ->
+                qemu.withSuspended(suspended)
+                        .withWatchdog(
+                                qemu.watchdog() == QemuModel.WatchdogState.KILLED
+                                        ? QemuModel.WatchdogState.KILLED
+                                        : suspended ? QemuModel.WatchdogState.STOPPED : QemuModel.WatchdogState.RUNNING));
         return true;
     }
 }

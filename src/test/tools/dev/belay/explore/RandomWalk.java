@@ -1,7 +1,7 @@
 package dev.belay.explore;
 
 import dev.belay.decision.Component.Health;
-import dev.belay.explore.Mechanics.Fate;
+import dev.belay.explore.EntityRuntime.AppendOutcome;
 import dev.belay.explore.Step.Verb;
 import java.util.HashMap;
 import java.util.List;
@@ -20,35 +20,35 @@ import java.util.random.RandomGeneratorFactory;
 final class RandomWalk {
     /**
      * @param steps all that happened until the law broke
-     * @param healed whether the faults were over already
+     * @param afterRepair whether the faults were over already
      */
-    record Violation(String law, List<Step> steps, boolean healed) {}
+    record Violation(String message, List<Step> steps, boolean afterRepair) {}
 
-    private final Setup setup;
+    private final WorldConfig config;
     private final World world;
     private final Stepper stepper;
-    private final RandomGenerator dice;
-    private final int calmness;
-    private final PairDice pairs;
+    private final RandomGenerator random;
+    private final int faultRarity;
+    private final RandomPairSteps pairSteps;
     private final Set<String> transitions = new TreeSet<>();
 
-    RandomWalk(Setup setup, long seed) {
-        this.setup = setup;
-        world = new World(setup, true);
+    RandomWalk(WorldConfig config, long seed) {
+        this.config = config;
+        world = new World(config, true);
         world.journal.transitions = transitions;
         stepper = new Stepper(world);
-        dice = RandomGeneratorFactory.of("L64X128MixRandom").create(seed);
+        random = RandomGeneratorFactory.of("L64X128MixRandom").create(seed);
         // Some runs are full of faults, some have few.
-        calmness = 1 << dice.nextInt(6);
-        pairs = new PairDice(world, dice, calmness);
+        faultRarity = 1 << random.nextInt(6);
+        pairSteps = new RandomPairSteps(world, random, faultRarity);
     }
 
-    int taken() {
-        return stepper.taken.size();
+    int stepCount() {
+        return stepper.takenSteps.size();
     }
 
     List<Step> steps() {
-        return List.copyOf(stepper.taken);
+        return List.copyOf(stepper.takenSteps);
     }
 
     /** The steps that states have taken, as {@code state -event-> state}. */
@@ -57,317 +57,317 @@ final class RandomWalk {
     }
 
     Optional<Violation> run(int steps) {
-        boolean healed = false;
-        var calm = new Calm(world, stepper);
+        boolean afterRepair = false;
+        var scheduler = new FairScheduler(world, stepper);
         try {
-            if (dice.nextInt(8) > 0) {
-                calm.begin();
+            if (random.nextInt(8) > 0) {
+                scheduler.startCluster();
             }
-            if (dice.nextInt(4) == 0) {
+            if (random.nextInt(4) == 0) {
                 for (int i = 0; i < steps; i++) {
-                    one();
+                    takeRandomStep();
                 }
             } else {
-                disturbed(calm, steps);
+                runDisturbedRounds(scheduler, steps);
             }
-            calm.allows = _ -> true;
-            calm.agent = Calm.Agent.WORKS;
-            healed = true;
-            calm.toRest(calm::heal);
-            oneStaysOff(calm);
+            scheduler.stepFilter = _ -> true;
+            scheduler.agentBehavior = FairScheduler.FenceAgentBehavior.WORKS;
+            afterRepair = true;
+            scheduler.converge(scheduler::repairAllFaults);
+            checkPermanentServerLoss(scheduler);
             return Optional.empty();
-        } catch (Broken e) {
+        } catch (InvariantViolationException e) {
             return Optional.of(
                     new Violation(
-                            String.valueOf(e.getMessage()), List.copyOf(stepper.taken), healed));
+                            String.valueOf(e.getMessage()), List.copyOf(stepper.takenSteps), afterRepair));
         } catch (RuntimeException e) {
             return Optional.of(
-                    new Violation("an exception: " + e, List.copyOf(stepper.taken), healed));
+                    new Violation("an exception: " + e, List.copyOf(stepper.takenSteps), afterRepair));
         }
     }
 
     /**
      * A quorum and a server are enough: the VMs of one that nobody switches on again run elsewhere.
      */
-    private void oneStaysOff(Calm calm) {
-        int server = dice.nextInt(servers());
-        calm.agent = Calm.Agent.values()[dice.nextInt(Calm.Agent.values().length)];
-        calm.take(Verb.POWER_OFF, server);
-        calm.toRest(() -> {});
+    private void checkPermanentServerLoss(FairScheduler scheduler) {
+        int server = random.nextInt(serverCount());
+        scheduler.agentBehavior = FairScheduler.FenceAgentBehavior.values()[random.nextInt(FairScheduler.FenceAgentBehavior.values().length)];
+        scheduler.takeStep(Verb.POWER_OFF, server);
+        scheduler.converge(() -> {});
     }
 
     /** What should happen happens, but some of it late, twice, not at all, or in another way. */
-    private void disturbed(Calm calm, int steps) {
-        var held = new HashMap<Integer, Integer>();
-        calm.allows = step -> allows(held, step);
-        int end = stepper.taken.size() + steps;
-        while (stepper.taken.size() < end) {
-            calm.agent = Calm.Agent.values()[dice.nextInt(Calm.Agent.values().length)];
-            calm.round();
+    private void runDisturbedRounds(FairScheduler scheduler, int steps) {
+        var deliveryTicks = new HashMap<Integer, Integer>();
+        scheduler.stepFilter = step -> disturb(deliveryTicks, step);
+        int targetStepCount = stepper.takenSteps.size() + steps;
+        while (stepper.takenSteps.size() < targetStepCount) {
+            scheduler.agentBehavior = FairScheduler.FenceAgentBehavior.values()[random.nextInt(FairScheduler.FenceAgentBehavior.values().length)];
+            scheduler.runRound();
         }
     }
 
-    private boolean allows(Map<Integer, Integer> held, Step step) {
-        int d = dice.nextInt(25 * calmness);
-        if (d == 0) {
-            fault().ifPresent(stepper::take);
-        } else if (d <= 3) {
-            repair().ifPresent(stepper::take);
-        } else if (d == 4) {
-            (dice.nextBoolean() ? request() : message()).ifPresent(stepper::take);
+    private boolean disturb(Map<Integer, Integer> deliveryTicks, Step step) {
+        int roll = random.nextInt(25 * faultRarity);
+        if (roll == 0) {
+            faultStep().ifPresent(stepper::take);
+        } else if (roll <= 3) {
+            repairStep().ifPresent(stepper::take);
+        } else if (roll == 4) {
+            (random.nextBoolean() ? requestStep() : messageStep()).ifPresent(stepper::take);
         }
-        if (setup.pairs() && dice.nextInt(12 * calmness) == 0) {
-            pairs.next().ifPresent(stepper::take);
+        if (config.hasPairs() && random.nextInt(12 * faultRarity) == 0) {
+            pairSteps.next().ifPresent(stepper::take);
         }
-        if (setup.maintenance() && dice.nextInt(60) == 0) {
-            stepper.take(maintenance());
+        if (config.allowsMaintenance() && random.nextInt(60) == 0) {
+            stepper.take(maintenanceStep());
         }
-        if (setup.operator() && dice.nextInt(60) == 0) {
-            stepper.take(operation());
+        if (config.hasOperator() && random.nextInt(60) == 0) {
+            stepper.take(operatorStep());
         }
         return switch (step.verb()) {
             case TICK -> true;
             case DELIVER -> {
-                var until = held.computeIfAbsent(step.a(), _ -> world.now + delay());
-                if (until > world.now) {
+                var deliveryTick = deliveryTicks.computeIfAbsent(step.a(), _ -> world.now + randomDelayTicks());
+                if (deliveryTick > world.now) {
                     yield false;
                 }
-                if (dice.nextInt(15 * calmness) == 0) {
-                    message().ifPresent(stepper::take);
+                if (random.nextInt(15 * faultRarity) == 0) {
+                    messageStep().ifPresent(stepper::take);
                     yield false;
                 }
                 yield true;
             }
             case WORK -> {
-                var works = world.machines[step.a()].works;
-                if (works.size() <= step.b()) {
+                var pendingWork = world.servers[step.a()].pendingWork;
+                if (pendingWork.size() <= step.b()) {
                     yield false;
                 }
-                var work = works.get(step.b());
-                if (setup.pairs() && pairs.isSlow(work)) {
+                var work = pendingWork.get(step.b());
+                if (config.hasPairs() && pairSteps.shouldDelay(work)) {
                     yield false;
                 }
-                if (!(work instanceof Work.News) && dice.nextInt(10 * calmness) == 0) {
-                    int outcome = work.mayLeaveSomething() && dice.nextBoolean() ? 2 : 1;
+                if (!(work instanceof PendingWork.Notify) && random.nextInt(10 * faultRarity) == 0) {
+                    int outcome = work.canFailPartially() && random.nextBoolean() ? 2 : 1;
                     stepper.take(Step.of(Verb.WORK, step.a(), step.b(), outcome));
                     yield false;
                 }
-                yield dice.nextInt(4 + calmness) > 0;
+                yield random.nextInt(4 + faultRarity) > 0;
             }
-            case STOP -> dice.nextInt(8) == 0;
-            case CATCH_UP -> dice.nextInt(30) == 0;
-            default -> dice.nextInt(2 + 2 * calmness) > 0;
+            case STOP -> random.nextInt(8) == 0;
+            case CATCH_UP -> random.nextInt(30) == 0;
+            default -> random.nextInt(2 + 2 * faultRarity) > 0;
         };
     }
 
     /** Ticks; most messages have none. */
-    private int delay() {
-        return dice.nextInt(4 + calmness) > 0 ? 0 : 1 + dice.nextInt(2 * setup.proofWait());
+    private int randomDelayTicks() {
+        return random.nextInt(4 + faultRarity) > 0 ? 0 : 1 + random.nextInt(2 * config.leaseWaitTicks());
     }
 
-    private void one() {
-        if (setup.pairs() && dice.nextInt(6) == 0) {
-            pairs.next().ifPresent(stepper::take);
+    private void takeRandomStep() {
+        if (config.hasPairs() && random.nextInt(6) == 0) {
+            pairSteps.next().ifPresent(stepper::take);
             return;
         }
-        if (setup.maintenance() && dice.nextInt(100) == 0) {
-            stepper.take(maintenance());
+        if (config.allowsMaintenance() && random.nextInt(100) == 0) {
+            stepper.take(maintenanceStep());
             return;
         }
-        if (setup.operator() && dice.nextInt(100) == 0) {
-            stepper.take(operation());
+        if (config.hasOperator() && random.nextInt(100) == 0) {
+            stepper.take(operatorStep());
             return;
         }
         // Sharding brings up an entity that is written to.
-        int pid = dice.nextInt(world.pids());
-        if (world.instances(world.pid(pid)) == 0 && dice.nextInt(8) == 0) {
-            stepper.take(Step.of(Verb.RECOVER, pid, dice.nextInt(world.jvms.length)));
+        int entityIndex = random.nextInt(world.entityCount());
+        if (world.instanceCount(world.entityId(entityIndex)) == 0 && random.nextInt(8) == 0) {
+            stepper.take(Step.of(Verb.RECOVER, entityIndex, random.nextInt(world.jvmStates.length)));
         } else {
-            step().ifPresent(stepper::take);
+            randomStep().ifPresent(stepper::take);
         }
     }
 
-    private Optional<Step> step() {
-        int d = dice.nextInt(1000);
-        if (d < 440) {
-            return message();
-        } else if (d < 560) {
-            return work();
-        } else if (d < 575) {
-            return missing();
-        } else if (d < 585) {
-            return agent();
-        } else if (d < 640) {
-            return one(Verb.RENEW, dice.nextInt(servers()));
-        } else if (d < 690) {
-            return one(Verb.RETRY, dice.nextInt(world.pids()), dice.nextInt(8) == 0 ? 1 : 0);
-        } else if (d < 740) {
-            return one(Verb.TICK);
-        } else if (d < 780) {
-            return one(Verb.ASK, dice.nextInt(servers()));
-        } else if (d < 830) {
-            return timer();
-        } else if (d < 860) {
-            return one(Verb.LOOK);
-        } else if (d < 920) {
-            return repair();
-        } else if (d < 930) {
-            int pid = dice.nextInt(world.pids());
-            return dice.nextInt(8 * calmness) == 0
-                    ? one(Verb.RECOVER, pid, dice.nextInt(world.jvms.length))
+    private Optional<Step> randomStep() {
+        int roll = random.nextInt(1000);
+        if (roll < 440) {
+            return messageStep();
+        } else if (roll < 560) {
+            return workStep();
+        } else if (roll < 575) {
+            return failureDetectionStep();
+        } else if (roll < 585) {
+            return fenceAgentStep();
+        } else if (roll < 640) {
+            return stepOf(Verb.RENEW, random.nextInt(serverCount()));
+        } else if (roll < 690) {
+            return stepOf(Verb.RETRY, random.nextInt(world.entityCount()), random.nextInt(8) == 0 ? 1 : 0);
+        } else if (roll < 740) {
+            return stepOf(Verb.TICK);
+        } else if (roll < 780) {
+            return stepOf(Verb.ASK, random.nextInt(serverCount()));
+        } else if (roll < 830) {
+            return timerStep();
+        } else if (roll < 860) {
+            return stepOf(Verb.LOOK);
+        } else if (roll < 920) {
+            return repairStep();
+        } else if (roll < 930) {
+            int entityIndex = random.nextInt(world.entityCount());
+            return random.nextInt(8 * faultRarity) == 0
+                    ? stepOf(Verb.RECOVER, entityIndex, random.nextInt(world.jvmStates.length))
                     : Optional.empty();
-        } else if (d < 940) {
-            return request();
+        } else if (roll < 940) {
+            return requestStep();
         }
-        return dice.nextInt(calmness) == 0 ? fault() : Optional.empty();
+        return random.nextInt(faultRarity) == 0 ? faultStep() : Optional.empty();
     }
 
-    private int servers() {
-        return setup.servers().size();
+    private int serverCount() {
+        return config.servers().size();
     }
 
-    private Optional<Step> one(Verb verb, int... numbers) {
-        return Optional.of(Step.of(verb, numbers));
+    private Optional<Step> stepOf(Verb verb, int... args) {
+        return Optional.of(Step.of(verb, args));
     }
 
-    private Optional<Step> message() {
+    private Optional<Step> messageStep() {
         if (world.network.isEmpty()) {
             return Optional.empty();
         }
         int size = world.network.size();
-        int index = dice.nextInt(3) > 0 ? 0 : dice.nextInt(size);
+        int index = random.nextInt(3) > 0 ? 0 : random.nextInt(size);
         // The oldest, or any, that can arrive now.
-        for (int tries = 0; tries < size && !world.arrives(world.network.get(index)); tries++) {
+        for (int tries = 0; tries < size && !world.isDeliverable(world.network.get(index)); tries++) {
             index = (index + 1) % size;
         }
         var envelope = world.network.get(index);
-        int d = dice.nextInt(20 * calmness);
-        if (d == 0) {
-            return one(Verb.LOSE, envelope.id());
-        } else if (d == 1) {
-            return one(Verb.DOUBLE, envelope.id());
-        } else if (d == 2) {
-            return one(Verb.DELIVER, envelope.id(), 1 + dice.nextInt(Fate.values().length - 1));
+        int roll = random.nextInt(20 * faultRarity);
+        if (roll == 0) {
+            return stepOf(Verb.LOSE, envelope.id());
+        } else if (roll == 1) {
+            return stepOf(Verb.DOUBLE, envelope.id());
+        } else if (roll == 2) {
+            return stepOf(Verb.DELIVER, envelope.id(), 1 + random.nextInt(AppendOutcome.values().length - 1));
         }
-        return one(Verb.DELIVER, envelope.id(), 0, dice.nextInt(4) == 0 ? 1 : 0);
+        return stepOf(Verb.DELIVER, envelope.id(), 0, random.nextInt(4) == 0 ? 1 : 0);
     }
 
-    private Optional<Step> work() {
-        var machine = world.machines[dice.nextInt(servers())];
-        if (machine.works.isEmpty()) {
+    private Optional<Step> workStep() {
+        var server = world.servers[random.nextInt(serverCount())];
+        if (server.pendingWork.isEmpty()) {
             return Optional.empty();
         }
-        int index = dice.nextInt(machine.works.size());
-        int outcome = dice.nextInt(6 * calmness) == 0 ? 1 + dice.nextInt(2) : 0;
-        var work = machine.works.get(index);
-        if (work instanceof Work.News || (outcome == 2 && !work.mayLeaveSomething())) {
-            outcome = work instanceof Work.News ? 0 : 1;
+        int index = random.nextInt(server.pendingWork.size());
+        int outcome = random.nextInt(6 * faultRarity) == 0 ? 1 + random.nextInt(2) : 0;
+        var work = server.pendingWork.get(index);
+        if (work instanceof PendingWork.Notify || (outcome == 2 && !work.canFailPartially())) {
+            outcome = work instanceof PendingWork.Notify ? 0 : 1;
         }
-        return one(Verb.WORK, machine.index, index, outcome);
+        return stepOf(Verb.WORK, server.index, index, outcome);
     }
 
-    private Optional<Step> timer() {
+    private Optional<Step> timerStep() {
         if (world.entities.isEmpty()) {
             return Optional.empty();
         }
-        var entity = world.entities.get(dice.nextInt(world.entities.size()));
+        var entity = world.entities.get(random.nextInt(world.entities.size()));
         if (entity.timers.isEmpty()) {
             return Optional.empty();
         }
-        int which = world.instance(entity.pid, 0) == entity ? 0 : 1;
-        return one(Verb.TIMER, world.number(entity.pid), which, dice.nextInt(entity.timers.size()));
+        int instance = world.instance(entity.entityId, 0) == entity ? 0 : 1;
+        return stepOf(Verb.TIMER, world.entityIndex(entity.entityId), instance, random.nextInt(entity.timers.size()));
     }
 
-    private Optional<Step> repair() {
-        int node = dice.nextInt(world.jvms.length);
-        int server = dice.nextInt(servers());
-        int replicas = Math.max(1, world.machines[server].processes.all.size());
-        return switch (dice.nextInt(9)) {
-            case 0 -> one(Verb.MEND, node);
-            case 1 -> one(Verb.START, node);
-            case 2 -> one(Verb.THAW, node);
+    private Optional<Step> repairStep() {
+        int node = random.nextInt(world.jvmStates.length);
+        int server = random.nextInt(serverCount());
+        int replicaCount = Math.max(1, world.servers[server].hypervisor.qemus.size());
+        return switch (random.nextInt(9)) {
+            case 0 -> stepOf(Verb.MEND, node);
+            case 1 -> stepOf(Verb.START, node);
+            case 2 -> stepOf(Verb.THAW, node);
             case 3 ->
-                    one(
-                            Calm.isGone(world.machines[server]) ? Verb.POWER_OFF : Verb.POWER_ON,
+                    stepOf(
+                            FairScheduler.isShuttingDown(world.servers[server]) ? Verb.POWER_OFF : Verb.POWER_ON,
                             server);
-            case 4 -> one(Verb.RESUME, server);
-            case 5 -> one(Verb.CONTINUE_QEMU, server, dice.nextInt(replicas));
-            case 6 -> one(Verb.CONTINUE_LEASH, server, dice.nextInt(replicas));
-            case 7 -> one(dice.nextBoolean() ? Verb.RELEASE : Verb.CONFIRM_OFF, server);
-            default -> one(Verb.CATCH_UP);
+            case 4 -> stepOf(Verb.RESUME, server);
+            case 5 -> stepOf(Verb.CONTINUE_QEMU, server, random.nextInt(replicaCount));
+            case 6 -> stepOf(Verb.CONTINUE_LEASH, server, random.nextInt(replicaCount));
+            case 7 -> stepOf(random.nextBoolean() ? Verb.RELEASE : Verb.CONFIRM_OFF, server);
+            default -> stepOf(Verb.CATCH_UP);
         };
     }
 
-    private Optional<Step> request() {
-        int vm = dice.nextInt(setup.vms().size());
-        var what =
-                switch (dice.nextInt(6 + 6 * calmness)) {
-                    case 0 -> Requests.STOP;
-                    case 1 -> Requests.KILL;
-                    case 2 -> Requests.DELETE;
-                    case 3 -> Requests.DELETE_RUNNING;
-                    case 4, 5, 6, 7, 8, 9 -> Requests.START;
-                    default -> Requests.CREATE;
+    private Optional<Step> requestStep() {
+        int vm = random.nextInt(config.vms().size());
+        var request =
+                switch (random.nextInt(6 + 6 * faultRarity)) {
+                    case 0 -> VmRequestKind.STOP;
+                    case 1 -> VmRequestKind.KILL;
+                    case 2 -> VmRequestKind.DELETE;
+                    case 3 -> VmRequestKind.DELETE_RUNNING;
+                    case 4, 5, 6, 7, 8, 9 -> VmRequestKind.START;
+                    default -> VmRequestKind.CREATE;
                 };
-        return one(Verb.REQUEST, vm, what.ordinal());
+        return stepOf(Verb.REQUEST, vm, request.ordinal());
     }
 
-    private Step maintenance() {
-        int server = dice.nextInt(servers());
-        if (dice.nextInt(3) == 0) {
-            return Step.of(Verb.MEMORY_IS, server, dice.nextInt(Health.values().length));
+    private Step maintenanceStep() {
+        int server = random.nextInt(serverCount());
+        if (random.nextInt(3) == 0) {
+            return Step.of(Verb.MEMORY_IS, server, random.nextInt(Health.values().length));
         }
         return world.maintenance(server).isPresent()
                 ? Step.of(Verb.ACTIVATE, server)
-                : Step.of(Verb.MAINTAIN, server, dice.nextInt(4) == 0 ? 1 : 0);
+                : Step.of(Verb.MAINTAIN, server, random.nextInt(4) == 0 ? 1 : 0);
     }
 
     /** What an operator does; automatic moves are mostly on, or little would happen. */
-    private Step operation() {
-        if (world.disarming.isPresent()) {
+    private Step operatorStep() {
+        if (world.disarmPeriod.isPresent()) {
             return Step.of(Verb.ARM);
         }
-        return dice.nextInt(6) == 0
+        return random.nextInt(6) == 0
                 ? Step.of(Verb.DISARM)
-                : Step.of(Verb.LEASE_IS, dice.nextInt(servers()), dice.nextInt(2));
+                : Step.of(Verb.LEASE_IS, random.nextInt(serverCount()), random.nextInt(2));
     }
 
-    private Optional<Step> fault() {
-        int node = dice.nextInt(world.jvms.length);
-        int server = dice.nextInt(servers());
-        int replica = dice.nextInt(Math.max(1, world.machines[server].processes.all.size()));
-        return switch (dice.nextInt(21)) {
-            case 20 -> one(Verb.LEAVE, server);
-            case 0, 1 -> one(Verb.CRASH, node);
-            case 2 -> one(Verb.FREEZE, node);
-            case 3 -> one(Verb.POWER_OFF, server);
-            case 4 -> one(Verb.SUSPEND, server);
-            case 5, 6 -> one(Verb.CUT, node, 1 + dice.nextInt(3));
-            case 7 -> one(Verb.STOP_QEMU, server, replica);
-            case 8 -> one(Verb.KILL_QEMU, server, replica);
-            case 9, 10 -> one(Verb.STOP_LEASH, server, replica);
-            case 11 -> one(Verb.KILL_LEASH, server, replica);
-            case 12 -> one(Verb.PANIC, server, replica);
-            case 13 -> one(Verb.DISK_FAILS, server, replica);
-            case 14 -> one(Verb.POWERS_OFF, server, replica);
-            case 15, 16 -> one(Verb.SLIP, node, dice.nextBoolean() ? 1 : -1);
-            case 17 -> one(Verb.STOP, dice.nextInt(world.pids()), dice.nextInt(2));
-            default -> one(Verb.MISS, server, dice.nextInt(2), dice.nextInt(Fate.values().length));
+    private Optional<Step> faultStep() {
+        int node = random.nextInt(world.jvmStates.length);
+        int server = random.nextInt(serverCount());
+        int replica = random.nextInt(Math.max(1, world.servers[server].hypervisor.qemus.size()));
+        return switch (random.nextInt(21)) {
+            case 20 -> stepOf(Verb.LEAVE, server);
+            case 0, 1 -> stepOf(Verb.CRASH, node);
+            case 2 -> stepOf(Verb.FREEZE, node);
+            case 3 -> stepOf(Verb.POWER_OFF, server);
+            case 4 -> stepOf(Verb.SUSPEND, server);
+            case 5, 6 -> stepOf(Verb.CUT, node, 1 + random.nextInt(3));
+            case 7 -> stepOf(Verb.STOP_QEMU, server, replica);
+            case 8 -> stepOf(Verb.KILL_QEMU, server, replica);
+            case 9, 10 -> stepOf(Verb.STOP_LEASH, server, replica);
+            case 11 -> stepOf(Verb.KILL_LEASH, server, replica);
+            case 12 -> stepOf(Verb.PANIC, server, replica);
+            case 13 -> stepOf(Verb.DISK_FAILS, server, replica);
+            case 14 -> stepOf(Verb.POWERS_OFF, server, replica);
+            case 15, 16 -> stepOf(Verb.SLIP, node, random.nextBoolean() ? 1 : -1);
+            case 17 -> stepOf(Verb.STOP, random.nextInt(world.entityCount()), random.nextInt(2));
+            default -> stepOf(Verb.MISS, server, random.nextInt(2), random.nextInt(AppendOutcome.values().length));
         };
     }
 
-    private Optional<Step> agent() {
-        if (world.calls.isEmpty()) {
+    private Optional<Step> fenceAgentStep() {
+        if (world.fenceAgentCalls.isEmpty()) {
             return Optional.empty();
         }
-        return one(Verb.AGENT, dice.nextInt(world.calls.size()), dice.nextInt(3));
+        return stepOf(Verb.AGENT, random.nextInt(world.fenceAgentCalls.size()), random.nextInt(3));
     }
 
     /** One that is truly away. */
-    private Optional<Step> missing() {
-        for (var machine : world.machines) {
-            if (!world.works(machine.node()) || world.isApart(machine.node())) {
-                return one(Verb.MISS, machine.index, 0);
+    private Optional<Step> failureDetectionStep() {
+        for (var server : world.servers) {
+            if (!world.isRunning(server.nodeIndex()) || world.isIsolated(server.nodeIndex())) {
+                return stepOf(Verb.MISS, server.index, 0);
             }
         }
         return Optional.empty();

@@ -1,6 +1,6 @@
 package dev.belay.explore;
 
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import java.util.EnumSet;
 import java.util.Set;
 
@@ -73,43 +73,43 @@ public enum Rule {
      * A primary without its secondary goes on by itself, or acknowledges what its copy lacks,
      * before the journal says so.
      */
-    HELD_FOR_THE_SECOND("2", Level.SYSTEM),
+    HELD_FOR_THE_SECOND("2", ProtectionLevel.SYSTEM),
     /** A guest whose disk fails goes on over its copy before the journal has outdated that disk. */
-    OWN_DISK_OUTDATED_FIRST("2", Level.COMPONENT),
+    OWN_DISK_OUTDATED_FIRST("2", ProtectionLevel.COMPONENT),
     /** A guest that left its own disk is back on it with the next process of its node. */
-    OWN_DISK_STAYS_OUT("2", Level.COMPONENT),
+    OWN_DISK_STAYS_OUT("2", ProtectionLevel.COMPONENT),
     /** Two are said to be in lockstep before the second one's disks are filled. */
-    LEG_IN_AFTER_SYNC("2, 22", Level.SYSTEM),
+    LEG_IN_AFTER_SYNC("2, 22", ProtectionLevel.SYSTEM),
     /** A wrong arbiter: both of a pair are told to go on alone. */
-    ONE_GOES_ON("5", Level.SYSTEM),
+    ONE_GOES_ON("5", ProtectionLevel.SYSTEM),
     /** The arbiter takes the loser's disk to be as good as the winner's. */
-    WINNERS_LEG_ONLY("5", Level.SYSTEM),
+    WINNERS_LEG_ONLY("5", ProtectionLevel.SYSTEM),
     /** A replica goes on alone without a live lease, and its leash is armed afresh. */
-    LEASE_BEFORE_SOLO("11", Level.SYSTEM),
+    LEASE_BEFORE_SOLO("11", ProtectionLevel.SYSTEM),
     /** In lockstep no lease, leash or gate counts. */
-    LEASH_IN_LOCKSTEP("14, 22", Level.SYSTEM),
+    LEASH_IN_LOCKSTEP("14, 22", ProtectionLevel.SYSTEM),
     /** A lease that is over counts as the end of a half that may live by the other one's word. */
-    LEASE_PROOF_OF_A_PAIR("14", Level.SYSTEM),
+    LEASE_PROOF_OF_A_PAIR("14", ProtectionLevel.SYSTEM),
     /** A half that its leash has paused goes on by its partner's word. */
-    WOKEN_BY_THE_QUORUM("14", Level.SYSTEM),
+    WOKEN_BY_THE_QUORUM("14", ProtectionLevel.SYSTEM),
     /** A half that was paused goes on as if nothing had been. */
-    WAKES_MUTE("10", Level.SYSTEM),
+    WAKES_MUTE("10", ProtectionLevel.SYSTEM),
     /** What a second one wrote before its overlays were written back is forgotten. */
-    OVERLAYS_ARE_DISK("18", Level.SYSTEM),
+    OVERLAYS_ARE_DISK("18", ProtectionLevel.SYSTEM),
     /** The loser still reaches the disk of the second one that took over. */
-    LOCKED_OUT("19", Level.SYSTEM),
+    LOCKED_OUT("19", ProtectionLevel.SYSTEM),
     /** After both were lost and one started, the other's disk still counts as up to date. */
-    ONE_LEG_AFTER_A_START("20", Level.SYSTEM),
+    ONE_LEG_AFTER_A_START("20", ProtectionLevel.SYSTEM),
     /** A second one is told to take over although lockstep was never stored. */
-    LOCKSTEP_BEFORE_PROMOTION("22", Level.SYSTEM),
+    LOCKSTEP_BEFORE_PROMOTION("22", ProtectionLevel.SYSTEM),
     /** The second one's word that it is in lockstep is taken as given when it is asked for. */
-    SEEN_AT_BOTH("22", Level.SYSTEM),
+    SEEN_AT_BOTH("22", ProtectionLevel.SYSTEM),
     /** IPv6, which COLO does not hold back, gets out of a primary. */
-    ONLY_IPV4("23", Level.SYSTEM),
+    ONLY_IPV4("23", ProtectionLevel.SYSTEM),
     /** A loser is ended by COLO's own clean-up with its output open: what it held gets out. */
-    SILENT_END("23", Level.SYSTEM);
+    SILENT_END("23", ProtectionLevel.SYSTEM);
 
-    private static final Set<Rule> OF_MIRRORS =
+    private static final Set<Rule> MIRROR_RULES =
             EnumSet.of(
                     HELD_FOR_THE_SECOND,
                     OWN_DISK_OUTDATED_FIRST,
@@ -120,30 +120,30 @@ public enum Rule {
                     ONE_LEG_AFTER_A_START,
                     SEEN_AT_BOTH);
 
-    private final String number;
-    private final Level level;
+    private final String ruleNumbers;
+    private final ProtectionLevel level;
 
-    Rule(String number) {
-        this(number, Level.RESTART);
+    Rule(String ruleNumbers) {
+        this(ruleNumbers, ProtectionLevel.RESTART);
     }
 
-    Rule(String number, Level level) {
-        this.number = number;
+    Rule(String ruleNumbers, ProtectionLevel level) {
+        this.ruleNumbers = ruleNumbers;
         this.level = level;
     }
 
     /** Whether it matters for a copy of disks without a guest, too. */
-    public boolean isOfMirrors() {
-        return OF_MIRRORS.contains(this);
+    public boolean appliesToMirrors() {
+        return MIRROR_RULES.contains(this);
     }
 
     /** From which on it matters. */
-    public Level level() {
+    public ProtectionLevel level() {
         return level;
     }
 
     /** In safety.md. */
-    public String number() {
-        return number;
+    public String ruleNumbers() {
+        return ruleNumbers;
     }
 }

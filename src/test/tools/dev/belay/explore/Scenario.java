@@ -2,7 +2,7 @@ package dev.belay.explore;
 
 import dev.belay.decision.Component.Health;
 import dev.belay.explore.Step.Verb;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -13,24 +13,24 @@ import java.util.Set;
 
 /**
  * A named situation: commands in, a log out, on the virtual clock. What a command does not disturb
- * goes its ordinary way ({@link Calm}). A line is a command; {@code docs/developer/explorer.md} has
+ * goes its ordinary way ({@link FairScheduler}). A line is a command; {@code docs/developer/explorer.md} has
  * them all.
  */
 public final class Scenario {
     private final List<String> log = new ArrayList<>();
-    private final Set<String> held = new HashSet<>();
-    private final Set<String> slow = new HashSet<>();
-    private final Map<String, Integer> launches = new HashMap<>();
+    private final Set<String> heldMessageKinds = new HashSet<>();
+    private final Set<String> slowDiskServers = new HashSet<>();
+    private final Map<String, Integer> nextStartOutcomes = new HashMap<>();
     private final World world;
     private final Stepper stepper;
-    private final Calm calm;
+    private final FairScheduler scheduler;
 
-    private Scenario(Setup setup, Calm.Agent agent) {
-        world = new World(setup, false);
+    private Scenario(WorldConfig config, FairScheduler.FenceAgentBehavior fenceAgent) {
+        world = new World(config, false);
         stepper = new Stepper(world);
-        calm = new Calm(world, stepper);
-        calm.agent = agent;
-        calm.allows = this::allows;
+        scheduler = new FairScheduler(world, stepper);
+        scheduler.agentBehavior = fenceAgent;
+        scheduler.stepFilter = this::allowsStep;
     }
 
     /**
@@ -38,75 +38,75 @@ public final class Scenario {
      *
      * @throws IllegalArgumentException a command that there is not; the message says which
      */
-    public static String run(String commands) {
-        int servers = 2;
-        int vms = 1;
-        boolean shared = false;
+    public static String run(String script) {
+        int serverCount = 2;
+        int vmCount = 1;
+        boolean sharedDisks = false;
         boolean mirrored = false;
-        var level = Level.RESTART;
-        var agent = "none";
-        var off = new ArrayList<Rule>();
-        var rest = new ArrayList<String>();
-        for (var line : commands.lines().map(String::strip).toList()) {
-            var words = line.split("\\s+");
-            switch (words[0]) {
+        var level = ProtectionLevel.RESTART;
+        var fenceAgent = "none";
+        var disabledRules = new ArrayList<Rule>();
+        var actionLines = new ArrayList<String>();
+        for (var line : script.lines().map(String::strip).toList()) {
+            var tokens = line.split("\\s+");
+            switch (tokens[0]) {
                 case "", "#" -> {}
-                case "servers" -> servers = Integer.parseInt(words[1]);
-                case "vms" -> vms = Integer.parseInt(words[1]);
-                case "shared" -> shared = true;
+                case "servers" -> serverCount = Integer.parseInt(tokens[1]);
+                case "vms" -> vmCount = Integer.parseInt(tokens[1]);
+                case "shared" -> sharedDisks = true;
                 case "mirrored" -> mirrored = true;
-                case "level" -> level = Level.valueOf(upper(words[1]));
-                case "agent" -> agent = words[1];
-                case "off" -> off.add(Rule.valueOf(upper(words[1])));
-                default -> rest.add(line);
+                case "level" -> level = ProtectionLevel.valueOf(toConstantName(tokens[1]));
+                case "agent" -> fenceAgent = tokens[1];
+                case "off" -> disabledRules.add(Rule.valueOf(toConstantName(tokens[1])));
+                default -> actionLines.add(line);
             }
         }
-        boolean none = agent.equals("none");
-        var setup =
-                Setup.of(servers, vms, level, Setup.parse(off))
-                        .with(!none, shared)
-                        .mirrored(mirrored)
-                        .maintained(
-                                rest.stream().anyMatch(it -> it.matches("(maintain|memory-is) .*")))
-                        .operated(rest.stream().anyMatch(it -> it.startsWith("lease-is ")));
+        boolean hasNoFenceAgent = fenceAgent.equals("none");
+        var config =
+                WorldConfig.of(serverCount, vmCount, level, WorldConfig.toRuleSet(disabledRules))
+                        .withHardware(!hasNoFenceAgent, sharedDisks)
+                        .withMirrors(mirrored)
+                        .withMaintenance(
+                                actionLines.stream().anyMatch(command -> command.matches("(maintain|memory-is) .*")))
+                        .withOperator(actionLines.stream().anyMatch(command -> command.startsWith("lease-is ")));
         var scenario =
-                new Scenario(setup, none ? Calm.Agent.HANGS : Calm.Agent.valueOf(upper(agent)));
-        return scenario.play(rest);
+                new Scenario(config, hasNoFenceAgent ? FairScheduler.FenceAgentBehavior.HANGS : FairScheduler.FenceAgentBehavior.valueOf(toConstantName(fenceAgent)));
+        return scenario.runScript(actionLines);
     }
 
-    private static String upper(String word) {
-        return word.toUpperCase(Locale.ROOT).replace('-', '_');
+    private static String toConstantName(String token) {
+        return token.toUpperCase(Locale.ROOT).replace('-', '_');
     }
 
-    private String play(List<String> commands) {
+    private String runScript(List<String> commands) {
         world.log = line -> log.add("%4d   %s".formatted(world.now, line));
         try {
             for (var command : commands) {
                 log.add("%4d > %s".formatted(world.now, command));
-                command(command.split("\\s+"));
+                execute(command.split("\\s+"));
             }
             log.add("every law held");
-        } catch (Broken e) {
+        } catch (InvariantViolationException e) {
             log.add("BROKEN: " + e.getMessage());
         }
-        for (int vm = 0; vm < world.setup.vms().size(); vm++) {
+        for (int vm = 0; vm < world.config.vms().size(); vm++) {
             log.add(summary(vm));
         }
         return String.join("\n", log) + "\n";
     }
 
     private String summary(int vm) {
-        var name = world.setup.vms().get(vm);
-        var copies = new ArrayList<String>();
-        for (var machine : world.machines) {
-            for (var qemu : machine.processes.all) {
-                if (qemu.right().vm().equals(name)) {
-                    boolean active = machine.processes.isActive(world, qemu);
-                    copies.add(
+        var name = world.config.vms().get(vm);
+        var replicas = new ArrayList<String>();
+        for (var server : world.servers) {
+            for (var qemu : server.hypervisor.qemus) {
+                if (qemu.runRight().vm().equals(name)) {
+                    boolean active = server.hypervisor.isActive(world, qemu);
+                    replicas.add(
                             "%s on %s%s"
                                     .formatted(
-                                            qemu.right().epoch(),
-                                            machine.name(),
+                                            qemu.runRight().epoch(),
+                                            server.name(),
                                             active ? "" : ", mute"));
                 }
             }
@@ -114,42 +114,42 @@ public final class Scenario {
         return "%s: %s; copies: %s"
                 .formatted(
                         name,
-                        Words.state(world.journal.vm(vm)),
-                        copies.isEmpty() ? "none" : String.join("; ", copies));
+                        TraceFormat.state(world.journal.vm(vm)),
+                        replicas.isEmpty() ? "none" : String.join("; ", replicas));
     }
 
-    private void command(String[] words) {
-        var object = words.length > 1 ? words[1] : "";
-        var how = words.length > 2 ? words[2] : "";
-        switch (words[0]) {
-            case "begin" -> quietly(calm::begin);
-            case "begin-told" -> calm.begin();
-            case "slow-disk" -> slow.add(object);
-            case "run" -> rounds(Integer.parseInt(object));
-            case "hold" -> held.add(object);
-            case "free" -> held.remove(object);
-            case "lose" -> lose(object);
-            case "agent-does" -> calm.agent = Calm.Agent.valueOf(upper(object));
-            case "patience" -> calm.patience = Integer.parseInt(object);
-            case "next-start" -> launches.put(object, how.equals("left") ? 2 : 1);
+    private void execute(String[] tokens) {
+        var target = tokens.length > 1 ? tokens[1] : "";
+        var argument = tokens.length > 2 ? tokens[2] : "";
+        switch (tokens[0]) {
+            case "begin" -> withoutTracing(scheduler::startCluster);
+            case "begin-told" -> scheduler.startCluster();
+            case "slow-disk" -> slowDiskServers.add(target);
+            case "run" -> runRounds(Integer.parseInt(target));
+            case "hold" -> heldMessageKinds.add(target);
+            case "free" -> heldMessageKinds.remove(target);
+            case "lose" -> dropMessages(target);
+            case "agent-does" -> scheduler.agentBehavior = FairScheduler.FenceAgentBehavior.valueOf(toConstantName(target));
+            case "patience" -> scheduler.detectionTicks = Integer.parseInt(target);
+            case "next-start" -> nextStartOutcomes.put(target, argument.equals("left") ? 2 : 1);
             case "request" ->
-                    take(Verb.REQUEST, vm(object), Requests.valueOf(upper(how)).ordinal());
+                    takeStep(Verb.REQUEST, vmIndex(target), VmRequestKind.valueOf(toConstantName(argument)).ordinal());
             case "cut" ->
-                    take(Verb.CUT, node(object), List.of("out", "in", "both").indexOf(how) + 1);
+                    takeStep(Verb.CUT, nodeIndex(target), List.of("out", "in", "both").indexOf(argument) + 1);
             case "cut-wire", "mend-wire" ->
-                    take(Verb.valueOf(upper(words[0])), node(object) - 1, node(how) - 1);
-            case "slow", "fast" -> take(Verb.SLIP, node(object), words[0].equals("slow") ? -1 : 1);
-            case "second-arbiter" -> take(Verb.RECOVER, entity(object), node(how));
-            case "stop-entity" -> take(Verb.STOP, entity(object), 0);
+                    takeStep(Verb.valueOf(toConstantName(tokens[0])), nodeIndex(target) - 1, nodeIndex(argument) - 1);
+            case "slow", "fast" -> takeStep(Verb.SLIP, nodeIndex(target), tokens[0].equals("slow") ? -1 : 1);
+            case "second-arbiter" -> takeStep(Verb.RECOVER, entityIndex(target), nodeIndex(argument));
+            case "stop-entity" -> takeStep(Verb.STOP, entityIndex(target), 0);
             case "crash", "start", "freeze", "thaw", "mend" ->
-                    take(Verb.valueOf(upper(words[0])), node(object));
-            case "island" -> take(Verb.ISLAND, node(object), how.equals("reached") ? 1 : 0);
+                    takeStep(Verb.valueOf(toConstantName(tokens[0])), nodeIndex(target));
+            case "island" -> takeStep(Verb.ISLAND, nodeIndex(target), argument.equals("reached") ? 1 : 0);
             case "maintain" ->
-                    take(Verb.MAINTAIN, node(object) - 1, how.equals("restarting") ? 1 : 0);
+                    takeStep(Verb.MAINTAIN, nodeIndex(target) - 1, argument.equals("restarting") ? 1 : 0);
             case "memory-is" ->
-                    take(Verb.MEMORY_IS, node(object) - 1, Health.valueOf(upper(how)).ordinal());
-            case "lease-is" -> take(Verb.LEASE_IS, node(object) - 1, how.equals("longer") ? 1 : 0);
-            case "disarm", "arm" -> take(Verb.valueOf(upper(words[0])));
+                    takeStep(Verb.MEMORY_IS, nodeIndex(target) - 1, Health.valueOf(toConstantName(argument)).ordinal());
+            case "lease-is" -> takeStep(Verb.LEASE_IS, nodeIndex(target) - 1, argument.equals("longer") ? 1 : 0);
+            case "disarm", "arm" -> takeStep(Verb.valueOf(toConstantName(tokens[0])));
             case "power-off",
                     "power-on",
                     "suspend",
@@ -159,7 +159,7 @@ public final class Scenario {
                     "release",
                     "confirm-off",
                     "activate" ->
-                    take(Verb.valueOf(upper(words[0])), node(object) - 1);
+                    takeStep(Verb.valueOf(toConstantName(tokens[0])), nodeIndex(target) - 1);
             case "stop-qemu",
                     "continue-qemu",
                     "kill-qemu",
@@ -169,49 +169,49 @@ public final class Scenario {
                     "panic",
                     "disk-fails",
                     "powers-off" ->
-                    replica(Verb.valueOf(upper(words[0])), object, how);
+                    applyToReplica(Verb.valueOf(toConstantName(tokens[0])), target, argument);
             default ->
                     throw new IllegalArgumentException(
-                            "Unknown command '" + String.join(" ", words) + "'");
+                            "Unknown command '" + String.join(" ", tokens) + "'");
         }
     }
 
-    private void rounds(int count) {
+    private void runRounds(int count) {
         for (int i = 0; i < count; i++) {
-            calm.round();
+            scheduler.runRound();
         }
     }
 
     /** The way in is the same everywhere, and told in one situation only. */
-    private void quietly(Runnable what) {
-        var told = world.log;
+    private void withoutTracing(Runnable action) {
+        var tracer = world.log;
         world.log = null;
-        what.run();
-        world.log = told;
+        action.run();
+        world.log = tracer;
     }
 
-    private void take(Verb verb, int... numbers) {
-        if (!stepper.take(Step.of(verb, numbers))) {
+    private void takeStep(Verb verb, int... args) {
+        if (!stepper.take(Step.of(verb, args))) {
             log.add("%4d   (that cannot be now)".formatted(world.now));
         }
     }
 
     /** Messages of this kind are lost that are on their way now. */
-    private void lose(String kind) {
+    private void dropMessages(String kind) {
         for (var envelope : List.copyOf(world.network)) {
             if (kind(envelope.message()).equals(kind)) {
-                take(Verb.LOSE, envelope.id());
+                takeStep(Verb.LOSE, envelope.id());
             }
         }
     }
 
-    private void replica(Verb verb, String vm, String server) {
-        var name = world.setup.vms().get(vm(vm));
-        for (var machine : world.machines) {
-            for (int i = 0; i < machine.processes.all.size(); i++) {
-                boolean here = server.isEmpty() || machine.name().equals(server);
-                if (here && machine.processes.all.get(i).right().vm().equals(name)) {
-                    take(verb, machine.index, i);
+    private void applyToReplica(Verb verb, String vm, String serverName) {
+        var name = world.config.vms().get(vmIndex(vm));
+        for (var server : world.servers) {
+            for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
+                boolean matchesServer = serverName.isEmpty() || server.name().equals(serverName);
+                if (matchesServer && server.hypervisor.qemus.get(i).runRight().vm().equals(name)) {
+                    takeStep(verb, server.index, i);
                     return;
                 }
             }
@@ -219,46 +219,46 @@ public final class Scenario {
         log.add("%4d   (no such replica)".formatted(world.now));
     }
 
-    private boolean allows(Step step) {
+    private boolean allowsStep(Step step) {
         if (step.verb() == Verb.DELIVER) {
             var envelope = world.message(step.a());
-            return envelope == null || !held.contains(kind(envelope.message()));
+            return envelope == null || !heldMessageKinds.contains(kind(envelope.message()));
         }
         if (step.verb() == Verb.WORK) {
-            var machine = world.machines[step.a()];
-            if (slow.contains(machine.name()) && isWritingBack(machine, step.b())) {
+            var server = world.servers[step.a()];
+            if (slowDiskServers.contains(server.name()) && isMergingOverlays(server, step.b())) {
                 return false;
             }
-            var outcome = launches.get(machine.name());
-            if (outcome != null && machine.works.get(step.b()) instanceof Work.Launch) {
-                launches.remove(machine.name());
-                take(Verb.WORK, step.a(), step.b(), outcome);
+            var outcome = nextStartOutcomes.get(server.name());
+            if (outcome != null && server.pendingWork.get(step.b()) instanceof PendingWork.Launch) {
+                nextStartOutcomes.remove(server.name());
+                takeStep(Verb.WORK, step.a(), step.b(), outcome);
                 return false;
             }
         }
         return true;
     }
 
-    private static boolean isWritingBack(Machine machine, int work) {
-        return machine.works.get(work) instanceof Work.Leave leave
-                && machine.processes.find(leave.right()) instanceof Qemu qemu
-                && qemu.part() instanceof QemuBond.Takes;
+    private static boolean isMergingOverlays(ServerModel server, int workIndex) {
+        return server.pendingWork.get(workIndex) instanceof PendingWork.GoSolo goSolo
+                && server.hypervisor.find(goSolo.runRight()) instanceof QemuModel qemu
+                && qemu.role() instanceof QemuRole.TakingOver;
     }
 
     private static String kind(Message message) {
         return switch (message) {
             case Message.ToVm(_, var input) -> input.getClass().getSimpleName();
             case Message.ToServer(_, var input) -> input.getClass().getSimpleName();
-            case Message.Order(_, var order) -> order.getClass().getSimpleName();
+            case Message.CommandToNode(_, var command) -> command.getClass().getSimpleName();
             case Message.ToNode(_, var input) -> input.getClass().getSimpleName();
-            case Message.Welcome _ -> "Welcome";
+            case Message.Welcome _ -> "Admitted";
             case Message.LeaseReply _ -> "LeaseReply";
             case Message.LateAppend _ -> "Append";
         };
     }
 
-    private int node(String name) {
-        for (int node = 0; node < world.jvms.length; node++) {
+    private int nodeIndex(String name) {
+        for (int node = 0; node < world.jvmStates.length; node++) {
             if (world.nodeName(node).equals(name)) {
                 return node;
             }
@@ -266,18 +266,18 @@ public final class Scenario {
         throw new IllegalArgumentException("Unknown node '" + name + "'");
     }
 
-    private int vm(String name) {
-        for (int vm = 0; vm < world.setup.vms().size(); vm++) {
-            if (world.setup.vms().get(vm).value().equals(name)) {
+    private int vmIndex(String name) {
+        for (int vm = 0; vm < world.config.vms().size(); vm++) {
+            if (world.config.vms().get(vm).value().equals(name)) {
                 return vm;
             }
         }
         throw new IllegalArgumentException("Unknown VM '" + name + "'");
     }
 
-    private int entity(String name) {
+    private int entityIndex(String name) {
         return name.startsWith("server-")
-                ? world.setup.vms().size() + node(name.substring("server-".length())) - 1
-                : vm(name);
+                ? world.config.vms().size() + nodeIndex(name.substring("server-".length())) - 1
+                : vmIndex(name);
     }
 }

@@ -88,7 +88,7 @@ record Step(Verb verb, int a, int b, int c) {
         /** An operator switches automatic moves off, and on again. */
         DISARM,
         ARM,
-        /** VM a. b: see {@link Requests}. */
+        /** VM a. b: see {@link VmRequestKind}. */
         REQUEST,
         /**
          * Server a's half of VM b's pair listens to the other. c: 1 what that said is lost, 2 that
@@ -108,23 +108,23 @@ record Step(Verb verb, int a, int b, int c) {
         LIMIT
     }
 
-    static Step of(Verb verb, int... numbers) {
+    static Step of(Verb verb, int... args) {
         return new Step(
                 verb,
-                numbers.length > 0 ? numbers[0] : 0,
-                numbers.length > 1 ? numbers[1] : 0,
-                numbers.length > 2 ? numbers[2] : 0);
+                args.length > 0 ? args[0] : 0,
+                args.length > 1 ? args[1] : 0,
+                args.length > 2 ? args[2] : 0);
     }
 
     static Step parse(String text) {
-        var words = text.strip().split("\\s+");
-        var numbers = new int[words.length - 1];
-        for (int i = 1; i < words.length; i++) {
-            numbers[i - 1] = Integer.parseInt(words[i]);
+        var tokens = text.strip().split("\\s+");
+        var args = new int[tokens.length - 1];
+        for (int i = 1; i < tokens.length; i++) {
+            args[i - 1] = Integer.parseInt(tokens[i]);
         }
         return of(
-                Verb.valueOf(words[0].toUpperCase(java.util.Locale.ROOT).replace('-', '_')),
-                numbers);
+                Verb.valueOf(tokens[0].toUpperCase(java.util.Locale.ROOT).replace('-', '_')),
+                args);
     }
 
     @Override

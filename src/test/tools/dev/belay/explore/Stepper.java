@@ -5,8 +5,8 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.server.IncarnationInput;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.explore.Mechanics.Fate;
-import dev.belay.explore.Message.Pid;
+import dev.belay.explore.EntityRuntime.AppendOutcome;
+import dev.belay.explore.Message.EntityId;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -15,59 +15,59 @@ import java.util.Objects;
 /** Makes steps happen. One that cannot happen in this world is left out. */
 final class Stepper {
     private final World world;
-    private final Mechanics mechanics;
-    private final NodeSteps nodes;
+    private final EntityRuntime entityRuntime;
+    private final NodeSteps nodeSteps;
 
     /** What has happened, in order. */
-    final List<Step> taken;
+    final List<Step> takenSteps;
 
     Stepper(World world) {
         this(world, new ArrayList<>());
     }
 
-    Stepper(World world, List<Step> taken) {
+    Stepper(World world, List<Step> takenSteps) {
         this.world = world;
-        this.mechanics = new Mechanics(world);
-        this.nodes = new NodeSteps(world, mechanics);
-        this.taken = taken;
+        this.entityRuntime = new EntityRuntime(world);
+        this.nodeSteps = new NodeSteps(world, entityRuntime);
+        this.takenSteps = takenSteps;
     }
 
     /**
      * False: it cannot happen here, and nothing changed.
      *
-     * @throws Broken a law does not hold any more
+     * @throws InvariantViolationException a law does not hold any more
      */
     boolean take(Step step) {
-        taken.add(step);
-        if (!happens(step)) {
-            taken.removeLast();
+        takenSteps.add(step);
+        if (!apply(step)) {
+            takenSteps.removeLast();
             return false;
         }
-        Laws.check(world);
-        forgetDeleted();
+        Invariants.check(world);
+        deleteDisksOfAbsentVms();
         return true;
     }
 
     /** With the VM its disks are forgotten; the next one of the name gets others. */
-    private void forgetDeleted() {
-        for (int vm = 0; world.setup.pairs() && vm < world.setup.vms().size(); vm++) {
+    private void deleteDisksOfAbsentVms() {
+        for (int vm = 0; world.config.hasPairs() && vm < world.config.vms().size(); vm++) {
             if (world.journal.vm(vm) instanceof VmState.Absent) {
-                world.legs.forget(vm);
+                world.diskCopies.delete(vm);
             }
         }
     }
 
-    private boolean happens(Step step) {
+    private boolean apply(Step step) {
         return switch (step.verb()) {
             case TICK -> tick();
-            case DELIVER -> deliver(step.a(), Fate.values()[step.b()], step.c(), false);
-            case DOUBLE -> deliver(step.a(), Fate.STORED, 0, true);
-            case LOSE -> lose(step.a());
-            case TIMER -> timer(world.pid(step.a()), step.b(), step.c());
-            case RETRY -> retry(world.pid(step.a()), step.b());
-            case RECOVER -> recover(world.pid(step.a()), step.b());
-            case STOP -> stop(world.pid(step.a()), step.b());
-            case LOOK -> look();
+            case DELIVER -> deliver(step.a(), AppendOutcome.values()[step.b()], step.c(), false);
+            case DOUBLE -> deliver(step.a(), AppendOutcome.COMMITTED, 0, true);
+            case LOSE -> dropMessage(step.a());
+            case TIMER -> fireTimer(world.entityId(step.a()), step.b(), step.c());
+            case RETRY -> retry(world.entityId(step.a()), step.b());
+            case RECOVER -> recover(world.entityId(step.a()), step.b());
+            case STOP -> stop(world.entityId(step.a()), step.b());
+            case LOOK -> refreshView();
             case ASK,
                     LEAVE,
                     RENEW,
@@ -81,14 +81,14 @@ final class Stepper {
                     MAINTAIN,
                     ACTIVATE,
                     MEMORY_IS ->
-                    service(step);
-            case LEASE_IS -> world.machines[step.a()].configure(step.b() == 1);
-            case DISARM, ARM -> world.disarm(step.verb() == Step.Verb.DISARM);
-            case REQUEST -> request(step.a(), Requests.values()[step.b()], step.c());
+                    applyServerStep(step);
+            case LEASE_IS -> world.servers[step.a()].configureLease(step.b() == 1);
+            case DISARM, ARM -> world.setDisarmed(step.verb() == Step.Verb.DISARM);
+            case REQUEST -> request(step.a(), VmRequestKind.values()[step.b()], step.c());
             case CRASH, START, FREEZE, THAW, POWER_OFF, POWER_ON, CUT, MEND, SLIP, ISLAND ->
-                    nodes.node(step);
-            case CUT_WIRE -> world.cutWires.add(World.Wire.of(step.a(), step.b()));
-            case MEND_WIRE -> world.cutWires.remove(World.Wire.of(step.a(), step.b()));
+                    nodeSteps.applyNodeStep(step);
+            case CUT_WIRE -> world.cutLinks.add(World.Link.of(step.a(), step.b()));
+            case MEND_WIRE -> world.cutLinks.remove(World.Link.of(step.a(), step.b()));
             case SUSPEND,
                     RESUME,
                     STOP_QEMU,
@@ -100,13 +100,13 @@ final class Stepper {
                     PANIC,
                     DISK_FAILS,
                     POWERS_OFF ->
-                    nodes.processes(step);
+                    nodeSteps.applyProcessStep(step);
             case LISTEN ->
-                    world.machines[step.a()].listen(
-                            world, world.setup.vms().get(step.b()), step.c());
-            case NOTICE, WRITE -> half(step);
+                    world.servers[step.a()].checkPeer(
+                            world, world.config.vms().get(step.b()), step.c());
+            case NOTICE, WRITE -> applyPairStep(step);
             case LIMIT -> {
-                world.mostMessages = step.a();
+                world.maxMessages = step.a();
                 yield true;
             }
         };
@@ -118,172 +118,172 @@ final class Stepper {
         world.now++;
         for (int i = 0; i < world.clocks.length; i++) {
             world.clocks[i]++;
-            world.steady[i]++;
+            world.ticksSinceDrift[i]++;
         }
-        for (var machine : world.machines) {
-            machine.processes.passTime(world);
+        for (var server : world.servers) {
+            server.hypervisor.fireWatchdogs(world);
         }
-        if (world.setup.isCoarse()) {
-            listen();
+        if (world.config.hasCoarseTicks()) {
+            checkAllPeers();
         }
         return true;
     }
 
     /** Once a tick by itself, so that a search has fewer steps to order. */
-    private void listen() {
-        for (var machine : world.machines) {
-            for (var vm : world.setup.vms()) {
-                machine.listen(world, vm, 0);
+    private void checkAllPeers() {
+        for (var server : world.servers) {
+            for (var vm : world.config.vms()) {
+                server.checkPeer(world, vm, 0);
             }
         }
     }
 
-    private boolean deliver(int id, Fate fate, int which, boolean again) {
+    private boolean deliver(int id, AppendOutcome outcome, int instance, boolean keepDuplicate) {
         var envelope = world.message(id);
-        if (envelope == null || !world.arrives(envelope)) {
+        if (envelope == null || !world.isDeliverable(envelope)) {
             return false;
         }
         var message = envelope.message();
         var entity =
                 switch (message) {
-                    case Message.ToVm to -> world.instance(new Pid(true, to.vm()), which);
-                    case Message.ToServer to -> world.instance(new Pid(false, to.server()), which);
+                    case Message.ToVm to -> world.instance(new EntityId(true, to.vm()), instance);
+                    case Message.ToServer to -> world.instance(new EntityId(false, to.server()), instance);
                     case Message.ToNode _,
-                            Message.Order _,
+                            Message.CommandToNode _,
                             Message.Welcome _,
                             Message.LeaseReply _,
                             Message.LateAppend _ ->
                             null;
                 };
-        boolean toEntity = message instanceof Message.ToVm || message instanceof Message.ToServer;
-        if (toEntity && (entity == null || !world.works(entity.node))) {
+        boolean isForEntity = message instanceof Message.ToVm || message instanceof Message.ToServer;
+        if (isForEntity && (entity == null || !world.isRunning(entity.node))) {
             return false;
         }
-        if (!again) {
+        if (!keepDuplicate) {
             world.network.remove(envelope);
         }
         switch (message) {
             case Message.ToVm(_, var input) ->
-                    mechanics.hear(Objects.requireNonNull(entity), input, fate);
+                    entityRuntime.deliver(Objects.requireNonNull(entity), input, outcome);
             case Message.ToServer(_, var input) ->
-                    mechanics.hear(Objects.requireNonNull(entity), input, fate);
-            case Message.ToNode(var server, var input) -> world.machines[server].hear(world, input);
-            case Message.Order(var server, var order) -> world.machines[server].order(world, order);
+                    entityRuntime.deliver(Objects.requireNonNull(entity), input, outcome);
+            case Message.ToNode(var server, var input) -> world.servers[server].onIncarnationInput(world, input);
+            case Message.CommandToNode(var server, var command) -> world.servers[server].onCommand(world, command);
             case Message.Welcome(var server, var admitted) ->
-                    world.machines[server].welcome(world, admitted);
-            case Message.LeaseReply reply -> world.machines[reply.server()].granted(world, reply);
-            case Message.LateAppend(var pid, var base, var events) -> {
-                var refused = world.journal.append(pid, base, events);
-                world.say(() ->
-                        world.name(pid)
+                    world.servers[server].onAdmitted(world, admitted);
+            case Message.LeaseReply reply -> world.servers[reply.server()].onLeaseReply(world, reply);
+            case Message.LateAppend(var entityId, var expectedSeq, var events) -> {
+                var rejection = world.journal.append(entityId, expectedSeq, events);
+                world.trace(() ->
+                        world.name(entityId)
                                 + ": a late append is "
-                                + (refused == null ? "stored" : "refused: " + refused));
+                                + (rejection == null ? "stored" : "refused: " + rejection));
             }
         }
         return true;
     }
 
-    private boolean lose(int id) {
+    private boolean dropMessage(int id) {
         var envelope = world.message(id);
         return envelope != null && world.network.remove(envelope);
     }
 
     // ---- entities
 
-    private boolean timer(Pid pid, int which, int index) {
-        var entity = world.instance(pid, which);
-        if (entity == null || !world.works(entity.node) || entity.timers.size() <= index) {
+    private boolean fireTimer(EntityId entityId, int instance, int index) {
+        var entity = world.instance(entityId, instance);
+        if (entity == null || !world.isRunning(entity.node) || entity.timers.size() <= index) {
             return false;
         }
         var timer = entity.timers.get(index);
-        if (timer.due() > world.clocks[entity.node]) {
+        if (timer.dueTick() > world.clocks[entity.node]) {
             return false;
         }
         entity.timers.remove(index);
-        mechanics.due(entity, timer.input());
+        entityRuntime.onTimer(entity, timer.input());
         return true;
     }
 
-    private boolean retry(Pid pid, int which) {
-        var entity = world.instance(pid, which);
-        if (entity == null || !world.works(entity.node)) {
+    private boolean retry(EntityId entityId, int instance) {
+        var entity = world.instance(entityId, instance);
+        if (entity == null || !world.isRunning(entity.node)) {
             return false;
         }
-        mechanics.retry(entity);
+        entityRuntime.retry(entity);
         return true;
     }
 
-    private boolean recover(Pid pid, int node) {
-        if (world.instances(pid) >= 2 || !world.reachesQuorum(node)) {
+    private boolean recover(EntityId entityId, int node) {
+        if (world.instanceCount(entityId) >= 2 || !world.reachesQuorum(node)) {
             return false;
         }
         for (var entity : world.entities) {
-            if (entity.pid.equals(pid) && entity.node == node) {
+            if (entity.entityId.equals(entityId) && entity.node == node) {
                 return false;
             }
         }
-        mechanics.recover(pid, node);
+        entityRuntime.recover(entityId, node);
         return true;
     }
 
-    private boolean stop(Pid pid, int which) {
-        var entity = world.instance(pid, which);
+    private boolean stop(EntityId entityId, int instance) {
+        var entity = world.instance(entityId, instance);
         return entity != null && world.entities.remove(entity);
     }
 
-    private boolean look() {
-        var before = world.view;
-        var seqs = world.seenSeqs;
-        world.look();
-        return !before.equals(world.view) || !Arrays.equals(seqs, world.seenSeqs);
+    private boolean refreshView() {
+        var previousView = world.view;
+        var previousSequenceNrs = world.viewSequenceNrs;
+        world.refreshView();
+        return !previousView.equals(world.view) || !Arrays.equals(previousSequenceNrs, world.viewSequenceNrs);
     }
 
-    private boolean request(int vm, Requests what, int which) {
-        var entity = world.instance(new Pid(true, vm), which);
-        if (entity == null || !world.works(entity.node)) {
+    private boolean request(int vm, VmRequestKind kind, int instance) {
+        var entity = world.instance(new EntityId(true, vm), instance);
+        if (entity == null || !world.isRunning(entity.node)) {
             return false;
         }
-        VmInput.Request input = what.of(world.setup.spec(world.setup.vms().get(vm)));
-        mechanics.hear(entity, input, Fate.STORED);
+        VmInput.Request input = kind.toInput(world.config.spec(world.config.vms().get(vm)));
+        entityRuntime.deliver(entity, input, AppendOutcome.COMMITTED);
         return true;
     }
 
     // ---- servers at work
 
-    private boolean service(Step step) {
+    private boolean applyServerStep(Step step) {
         return switch (step.verb()) {
             case ASK -> {
-                if (!world.works(step.a() + 1)) {
+                if (!world.isRunning(step.a() + 1)) {
                     yield false;
                 }
-                world.machines[step.a()].hear(world, new IncarnationInput.Tick());
+                world.servers[step.a()].onIncarnationInput(world, new IncarnationInput.Tick());
                 yield true;
             }
             case LEAVE -> {
-                if (!world.works(step.a() + 1)) {
+                if (!world.isRunning(step.a() + 1)) {
                     yield false;
                 }
-                world.machines[step.a()].hear(world, new IncarnationInput.Leave());
+                world.servers[step.a()].onIncarnationInput(world, new IncarnationInput.Leave());
                 yield true;
             }
-            case RENEW -> renew(world.machines[step.a()]);
+            case RENEW -> renewLease(world.servers[step.a()]);
             case CATCH_UP -> {
-                world.remembered = world.journal.granted();
-                yield !world.setup.holds(Rule.FRESH_GRANTS);
+                world.cachedIncarnations = world.journal.currentIncarnations();
+                yield !world.config.isEnabled(Rule.FRESH_GRANTS);
             }
-            case WORK -> work(world.machines[step.a()], step.b(), step.c());
-            case MISS -> miss(step);
-            case HEAR -> hear(step);
-            case AGENT -> agent(step.a(), step.b());
-            case RELEASE -> tell(step.a(), new ServerInput.EndQuarantine());
-            case CONFIRM_OFF -> confirmOff(world.machines[step.a()]);
-            case MAINTAIN -> tell(step.a(), new ServerInput.BeginMaintenance(step.b() == 1));
-            case ACTIVATE -> tell(step.a(), new ServerInput.EndMaintenance());
+            case WORK -> completeWork(world.servers[step.a()], step.b(), step.c());
+            case MISS -> reportUnreachable(step);
+            case HEAR -> reportResponse(step);
+            case AGENT -> completeFenceAgentCall(step.a(), step.b());
+            case RELEASE -> deliverToServerEntity(step.a(), new ServerInput.EndQuarantine());
+            case CONFIRM_OFF -> confirmPowerOff(world.servers[step.a()]);
+            case MAINTAIN -> deliverToServerEntity(step.a(), new ServerInput.BeginMaintenance(step.b() == 1));
+            case ACTIVATE -> deliverToServerEntity(step.a(), new ServerInput.EndMaintenance());
             case MEMORY_IS ->
-                    tell(
+                    deliverToServerEntity(
                             step.a(),
-                            new ServerInput.ComponentsTold(
-                                    world.journal.newest(step.a()),
+                            new ServerInput.ComponentsReported(
+                                    world.journal.latestIncarnation(step.a()),
                                     List.of(
                                             new Component(
                                                     Component.Kind.MEMORY,
@@ -294,126 +294,126 @@ final class Stepper {
         };
     }
 
-    private boolean miss(Step step) {
-        var entity = world.instance(new Pid(false, step.a()), step.b());
-        if (entity == null || !world.works(entity.node)) {
+    private boolean reportUnreachable(Step step) {
+        var entity = world.instance(new EntityId(false, step.a()), step.b());
+        if (entity == null || !world.isRunning(entity.node)) {
             return false;
         }
-        mechanics.miss(entity, Fate.values()[step.c()]);
+        entityRuntime.onServerUnreachable(entity, AppendOutcome.values()[step.c()]);
         return true;
     }
 
     /** Nobody hears one that does not answer now. */
-    private boolean hear(Step step) {
-        var entity = world.instance(new Pid(false, step.a()), step.b());
+    private boolean reportResponse(Step step) {
+        var entity = world.instance(new EntityId(false, step.a()), step.b());
         return entity != null
-                && world.works(entity.node)
-                && world.works(step.a() + 1)
-                && !world.isApart(step.a() + 1)
-                && mechanics.hear(entity);
+                && world.isRunning(entity.node)
+                && world.isRunning(step.a() + 1)
+                && !world.isIsolated(step.a() + 1)
+                && entityRuntime.onServerResponded(entity);
     }
 
     /** A person looks before they speak, as a fence agent does. */
-    private boolean confirmOff(Machine machine) {
-        boolean answers = world.works(machine.node()) && !world.isApart(machine.node());
-        boolean honest = !machine.powered || !world.setup.holds(Rule.HONEST_AGENT);
-        return honest
-                && tell(
-                        machine.index,
-                        new ServerInput.ConfirmOff(world.journal.newest(machine.index), answers));
+    private boolean confirmPowerOff(ServerModel server) {
+        boolean isResponding = world.isRunning(server.nodeIndex()) && !world.isIsolated(server.nodeIndex());
+        boolean mayConfirm = !server.poweredOn || !world.config.isEnabled(Rule.HONEST_AGENT);
+        return mayConfirm
+                && deliverToServerEntity(
+                        server.index,
+                        new ServerInput.ConfirmOff(world.journal.latestIncarnation(server.index), isResponding));
     }
 
-    private boolean tell(int server, ServerInput input) {
-        var entity = world.instance(new Pid(false, server), 0);
-        if (entity == null || !world.works(entity.node)) {
+    private boolean deliverToServerEntity(int server, ServerInput input) {
+        var entity = world.instance(new EntityId(false, server), 0);
+        if (entity == null || !world.isRunning(entity.node)) {
             return false;
         }
-        mechanics.hear(entity, input, Fate.STORED);
+        entityRuntime.deliver(entity, input, AppendOutcome.COMMITTED);
         return true;
     }
 
-    private boolean renew(Machine machine) {
-        if (machine.lease.equals(dev.belay.model.Incarnation.NONE)
-                || !world.reachesQuorum(machine.node())) {
+    private boolean renewLease(ServerModel server) {
+        if (server.leasedIncarnation.equals(dev.belay.model.Incarnation.NONE)
+                || !world.reachesQuorum(server.nodeIndex())) {
             return false;
         }
-        if (world.journal.doubts(machine.index, machine.lease)
-                && world.setup.holds(Rule.DOUBT_REFUSES)) {
+        if (world.journal.isSuspect(server.index, server.leasedIncarnation)
+                && world.config.isEnabled(Rule.DOUBT_REFUSES)) {
             // It is told so, and asks again.
             return false;
         }
         boolean granted =
-                world.setup.holds(Rule.FRESH_GRANTS)
-                        ? world.journal.serves(machine.index, machine.lease)
-                        : world.remembered[machine.index].equals(machine.lease);
+                world.config.isEnabled(Rule.FRESH_GRANTS)
+                        ? world.journal.isCurrent(server.index, server.leasedIncarnation)
+                        : world.cachedIncarnations[server.index].equals(server.leasedIncarnation);
         world.send(
                 0,
                 new Message.LeaseReply(
-                        machine.index, machine.lease, granted, machine.clock(world)));
+                        server.index, server.leasedIncarnation, granted, server.clock(world)));
         return true;
     }
 
-    private boolean work(Machine machine, int index, int outcome) {
-        if (!world.works(machine.node()) || machine.works.size() <= index) {
+    private boolean completeWork(ServerModel server, int index, int outcome) {
+        if (!world.isRunning(server.nodeIndex()) || server.pendingWork.size() <= index) {
             return false;
         }
-        var work = machine.works.get(index);
-        if (work instanceof Work.Await await
+        var work = server.pendingWork.get(index);
+        if (work instanceof PendingWork.AwaitSync await
                 && outcome == 0
-                && new Halves(world, machine).mayStillSee(await)) {
+                && new PairModel(world, server).isAwaitingSync(await)) {
             return false;
         }
-        machine.processes.end(world, work, outcome);
+        server.hypervisor.complete(world, work, outcome);
         return true;
     }
 
-    private boolean agent(int index, int outcome) {
-        if (world.calls.size() <= index) {
+    private boolean completeFenceAgentCall(int index, int outcome) {
+        if (world.fenceAgentCalls.size() <= index) {
             return false;
         }
-        var call = world.calls.remove(index);
-        var machine = world.machines[call.server()];
-        if (call.answered()) {
-            nodes.powerOff(machine);
+        var call = world.fenceAgentCalls.remove(index);
+        var server = world.servers[call.server()];
+        if (call.confirmedEarly()) {
+            nodeSteps.powerOff(server);
             return true;
         }
-        boolean off = outcome == 0;
-        boolean lie = outcome == 2 && !world.setup.holds(Rule.HONEST_AGENT);
-        if (off && world.setup.holds(Rule.SEEN_OFF)) {
-            nodes.powerOff(machine);
-        } else if (off) {
-            world.calls.add(new World.AgentCall(call.server(), call.incarnation(), true));
+        boolean poweredOff = outcome == 0;
+        boolean falseConfirmation = outcome == 2 && !world.config.isEnabled(Rule.HONEST_AGENT);
+        if (poweredOff && world.config.isEnabled(Rule.SEEN_OFF)) {
+            nodeSteps.powerOff(server);
+        } else if (poweredOff) {
+            world.fenceAgentCalls.add(new World.FenceAgentCall(call.server(), call.incarnation(), true));
         }
-        world.say(() ->
+        world.trace(() ->
                 "fence agent of "
-                        + machine.name()
+                        + server.name()
                         + ": "
-                        + (off ? "off" : lie ? "lies" : "failed"));
+                        + (poweredOff ? "off" : falseConfirmation ? "lies" : "failed"));
         world.send(
                 0,
                 new Message.ToServer(
                         call.server(),
-                        new ServerInput.AgentAnswered(call.incarnation(), off || lie, "agent")));
+                        new ServerInput.FenceAgentFinished(call.incarnation(), poweredOff || falseConfirmation, "agent")));
         return true;
     }
 
     // ---- pairs
 
-    private boolean half(Step step) {
-        var machine = world.machines[step.a()];
-        if (!machine.powered || machine.processes.all.size() <= step.b()) {
+    private boolean applyPairStep(Step step) {
+        var server = world.servers[step.a()];
+        if (!server.poweredOn || server.hypervisor.qemus.size() <= step.b()) {
             return false;
         }
-        var qemu = machine.processes.all.get(step.b());
-        var halves = new Halves(world, machine);
+        var qemu = server.hypervisor.qemus.get(step.b());
+        var pairModel = new PairModel(world, server);
         if (step.verb() == Step.Verb.NOTICE) {
-            return world.works(machine.node()) && halves.notice(qemu, step.c() == 1);
+            return world.isRunning(server.nodeIndex()) && pairModel.checkReplication(qemu, step.c() == 1);
         }
-        var before = world.legs.key();
-        halves.write(qemu);
+        var before = world.diskCopies.stateKey();
+        pairModel.write(qemu);
         if (step.c() == 1) {
-            halves.speak(qemu);
+            pairModel.acknowledgeWrites(qemu);
         }
-        return !before.equals(world.legs.key());
+        return !before.equals(world.diskCopies.stateKey());
     }
 }

@@ -1,7 +1,7 @@
 package dev.belay.explore;
 
 import dev.belay.decision.Component.Health;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
@@ -10,11 +10,11 @@ import java.util.function.Consumer;
 /**
  * A run as text: its setup in a line, then its steps, separated by semicolons or lines.
  *
- * @param atRest after them every VM should be as its user desires
+ * @param checksLiveness after them every VM should be as its user desires
  */
-record Trace(Setup setup, boolean wallJumps, boolean atRest, List<Step> steps) {
-    private static final String HEAD = "world";
-    private static final List<String> LAWS =
+record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness, List<Step> steps) {
+    private static final String HEADER_KEYWORD = "world";
+    private static final List<String> VIOLATION_KINDS =
             List.of(
                     "two active copies",
                     "two writers",
@@ -28,28 +28,28 @@ record Trace(Setup setup, boolean wallJumps, boolean atRest, List<Step> steps) {
                     "its copy on",
                     "an exception");
 
-    static Trace of(Setup setup, boolean wallJumps, RandomWalk.Violation violation) {
+    static Trace of(WorldConfig config, boolean wallClockJumps, RandomWalk.Violation violation) {
         return new Trace(
-                setup, wallJumps, violation.law().startsWith(Laws.AT_REST), violation.steps());
+                config, wallClockJumps, violation.message().startsWith(Invariants.LIVENESS_VIOLATION), violation.steps());
     }
 
     @Override
     public String toString() {
-        var text = new StringBuilder(HEAD);
-        text.append(" servers=").append(setup.servers().size());
-        text.append(" vms=").append(setup.vms().size());
-        text.append(" lease=").append(setup.lease());
-        text.append(" margin=").append(setup.margin());
-        text.append(" second=").append(setup.second());
-        text.append(" agents=").append(setup.agents());
-        text.append(" shared=").append(setup.shared());
-        text.append(" level=").append(setup.level());
-        text.append(" mirrored=").append(setup.mirrored());
-        text.append(" maintenance=").append(setup.maintenance());
-        text.append(" operator=").append(setup.operator());
-        text.append(" wall-jumps=").append(wallJumps);
-        text.append(" at-rest=").append(atRest);
-        setup.off().stream().sorted().forEach(rule -> text.append(" off=").append(rule));
+        var text = new StringBuilder(HEADER_KEYWORD);
+        text.append(" servers=").append(config.servers().size());
+        text.append(" vms=").append(config.vms().size());
+        text.append(" lease=").append(config.leaseTicks());
+        text.append(" margin=").append(config.marginTicks());
+        text.append(" second=").append(config.ticksPerSecond());
+        text.append(" agents=").append(config.hasFenceAgents());
+        text.append(" shared=").append(config.hasSharedDisks());
+        text.append(" level=").append(config.level());
+        text.append(" mirrored=").append(config.mirrored());
+        text.append(" maintenance=").append(config.allowsMaintenance());
+        text.append(" operator=").append(config.hasOperator());
+        text.append(" wall-jumps=").append(wallClockJumps);
+        text.append(" at-rest=").append(checksLiveness);
+        config.disabledRules().stream().sorted().forEach(rule -> text.append(" off=").append(rule));
         steps.forEach(step -> text.append("; ").append(step));
         return text.toString();
     }
@@ -63,9 +63,9 @@ record Trace(Setup setup, boolean wallJumps, boolean atRest, List<Step> steps) {
                         .map(String::strip)
                         .filter(part -> !part.isEmpty() && !part.startsWith("#"))
                         .toList();
-        if (parts.isEmpty() || !parts.getFirst().startsWith(HEAD + " ")) {
+        if (parts.isEmpty() || !parts.getFirst().startsWith(HEADER_KEYWORD + " ")) {
             throw new IllegalArgumentException(
-                    "A trace must begin with '" + HEAD + "', not '" + text + "'");
+                    "A trace must begin with '" + HEADER_KEYWORD + "', not '" + text + "'");
         }
         try {
             return parse(parts.getFirst(), parts.subList(1, parts.size()));
@@ -74,78 +74,78 @@ record Trace(Setup setup, boolean wallJumps, boolean atRest, List<Step> steps) {
         }
     }
 
-    private static Trace parse(String head, List<String> steps) {
-        var off = new java.util.ArrayList<Rule>();
-        var numbers = new java.util.HashMap<String, String>();
-        for (var word : head.substring(HEAD.length()).strip().split("\\s+")) {
-            var pair = word.split("=", 2);
-            if (pair[0].equals("off")) {
-                off.add(Rule.valueOf(pair[1].toUpperCase(Locale.ROOT)));
+    private static Trace parse(String header, List<String> steps) {
+        var disabledRules = new java.util.ArrayList<Rule>();
+        var settings = new java.util.HashMap<String, String>();
+        for (var token : header.substring(HEADER_KEYWORD.length()).strip().split("\\s+")) {
+            var keyValue = token.split("=", 2);
+            if (keyValue[0].equals("off")) {
+                disabledRules.add(Rule.valueOf(keyValue[1].toUpperCase(Locale.ROOT)));
             } else {
-                numbers.put(pair[0], pair[1]);
+                settings.put(keyValue[0], keyValue[1]);
             }
         }
-        var sized =
-                Setup.of(
-                        Integer.parseInt(numbers.getOrDefault("servers", "2")),
-                        Integer.parseInt(numbers.getOrDefault("vms", "1")),
-                        Setup.parse(off));
-        var setup =
-                new Setup(
-                        sized.servers(),
-                        sized.vms(),
-                        Integer.parseInt(numbers.getOrDefault("lease", "6")),
-                        Integer.parseInt(numbers.getOrDefault("margin", "2")),
-                        Integer.parseInt(numbers.getOrDefault("second", "2")),
-                        Boolean.parseBoolean(numbers.getOrDefault("agents", "true")),
-                        Boolean.parseBoolean(numbers.getOrDefault("shared", "false")),
-                        Level.valueOf(numbers.getOrDefault("level", "RESTART")),
-                        Boolean.parseBoolean(numbers.getOrDefault("mirrored", "false")),
-                        Boolean.parseBoolean(numbers.getOrDefault("maintenance", "false")),
-                        Boolean.parseBoolean(numbers.getOrDefault("operator", "false")),
-                        sized.off());
+        var base =
+                WorldConfig.of(
+                        Integer.parseInt(settings.getOrDefault("servers", "2")),
+                        Integer.parseInt(settings.getOrDefault("vms", "1")),
+                        WorldConfig.toRuleSet(disabledRules));
+        var config =
+                new WorldConfig(
+                        base.servers(),
+                        base.vms(),
+                        Integer.parseInt(settings.getOrDefault("lease", "6")),
+                        Integer.parseInt(settings.getOrDefault("margin", "2")),
+                        Integer.parseInt(settings.getOrDefault("second", "2")),
+                        Boolean.parseBoolean(settings.getOrDefault("agents", "true")),
+                        Boolean.parseBoolean(settings.getOrDefault("shared", "false")),
+                        ProtectionLevel.valueOf(settings.getOrDefault("level", "RESTART")),
+                        Boolean.parseBoolean(settings.getOrDefault("mirrored", "false")),
+                        Boolean.parseBoolean(settings.getOrDefault("maintenance", "false")),
+                        Boolean.parseBoolean(settings.getOrDefault("operator", "false")),
+                        base.disabledRules());
         return new Trace(
-                setup,
-                Boolean.parseBoolean(numbers.getOrDefault("wall-jumps", "false")),
-                Boolean.parseBoolean(numbers.getOrDefault("at-rest", "false")),
+                config,
+                Boolean.parseBoolean(settings.getOrDefault("wall-jumps", "false")),
+                Boolean.parseBoolean(settings.getOrDefault("at-rest", "false")),
                 steps.stream().map(Step::parse).toList());
     }
 
     /**
      * Runs it again and tells what happens; the law that breaks, or empty.
      *
-     * @param last how many steps from the end are told
+     * @param loggedStepCount how many steps from the end are told
      */
-    java.util.Optional<String> replay(int last, Consumer<String> log) {
-        var world = new World(setup, wallJumps);
+    java.util.Optional<String> replay(int loggedStepCount, Consumer<String> log) {
+        var world = new World(config, wallClockJumps);
         var stepper = new Stepper(world);
         for (int i = 0; i < steps.size(); i++) {
             var step = steps.get(i);
-            boolean told = i >= steps.size() - last;
-            world.log = told ? line -> log.accept("      " + line) : null;
-            if (told) {
-                log.accept("%4d %s%s".formatted(world.now, step, meaning(world, step)));
+            boolean isLogged = i >= steps.size() - loggedStepCount;
+            world.log = isLogged ? line -> log.accept("      " + line) : null;
+            if (isLogged) {
+                log.accept("%4d %s%s".formatted(world.now, step, describe(world, step)));
             }
             try {
                 if (!stepper.take(step)) {
                     log.accept("      (cannot happen here)");
                 }
-            } catch (Broken e) {
+            } catch (InvariantViolationException e) {
                 return java.util.Optional.of(String.valueOf(e.getMessage()));
             } catch (RuntimeException e) {
                 return java.util.Optional.of("an exception: " + e);
             }
         }
-        return atRest ? Laws.atRest(world) : java.util.Optional.empty();
+        return checksLiveness ? Invariants.livenessViolation(world) : java.util.Optional.empty();
     }
 
-    private static String meaning(World world, Step step) {
+    private static String describe(World world, Step step) {
         return switch (step.verb()) {
             case DELIVER, LOSE, DOUBLE -> {
                 var envelope = world.message(step.a());
-                yield envelope == null ? "" : "   # " + meaning(world, envelope.message());
+                yield envelope == null ? "" : "   # " + describe(world, envelope.message());
             }
-            case TIMER, RETRY, STOP, RECOVER -> "   # " + world.name(world.pid(step.a()));
+            case TIMER, RETRY, STOP, RECOVER -> "   # " + world.name(world.entityId(step.a()));
             case MAINTAIN,
                     ACTIVATE,
                     RELEASE,
@@ -172,7 +172,7 @@ record Trace(Setup setup, boolean wallJumps, boolean atRest, List<Step> steps) {
                     LISTEN,
                     NOTICE,
                     WRITE ->
-                    "   # " + world.nodeName(step.a() + 1) + work(world, step);
+                    "   # " + world.nodeName(step.a() + 1) + describeWork(world, step);
             case CRASH, START, FREEZE, THAW, CUT, MEND, SLIP, ISLAND ->
                     "   # " + world.nodeName(step.a());
             case MEMORY_IS ->
@@ -182,7 +182,7 @@ record Trace(Setup setup, boolean wallJumps, boolean atRest, List<Step> steps) {
                             + world.nodeName(step.a() + 1)
                             + (step.b() == 1 ? " longer" : " as usual");
             case REQUEST ->
-                    "   # " + world.setup.vms().get(step.a()) + " " + Requests.values()[step.b()];
+                    "   # " + world.config.vms().get(step.a()) + " " + VmRequestKind.values()[step.b()];
             case CUT_WIRE, MEND_WIRE ->
                     "   # %s and %s"
                             .formatted(world.nodeName(step.a() + 1), world.nodeName(step.b() + 1));
@@ -190,35 +190,35 @@ record Trace(Setup setup, boolean wallJumps, boolean atRest, List<Step> steps) {
         };
     }
 
-    private static String work(World world, Step step) {
-        var works = world.machines[step.a()].works;
-        return step.verb() == Step.Verb.WORK && step.b() < works.size()
-                ? ": " + works.get(step.b())
+    private static String describeWork(World world, Step step) {
+        var pendingWork = world.servers[step.a()].pendingWork;
+        return step.verb() == Step.Verb.WORK && step.b() < pendingWork.size()
+                ? ": " + pendingWork.get(step.b())
                 : "";
     }
 
-    private static String meaning(World world, Message message) {
+    private static String describe(World world, Message message) {
         return switch (message) {
             case Message.ToVm(var vm, var input) ->
-                    "to " + world.setup.vms().get(vm) + ": " + Words.of(input);
+                    "to " + world.config.vms().get(vm) + ": " + TraceFormat.describe(input);
             case Message.ToServer(var server, var input) ->
-                    "to server " + world.setup.servers().get(server) + ": " + Words.of(input);
+                    "to server " + world.config.servers().get(server) + ": " + TraceFormat.describe(input);
             case Message.ToNode(var server, var input) ->
-                    "to " + world.setup.servers().get(server) + ": " + Words.of(input);
-            case Message.Order(var server, var order) ->
+                    "to " + world.config.servers().get(server) + ": " + TraceFormat.describe(input);
+            case Message.CommandToNode(var server, var command) ->
                     "to %s: order %s"
                             .formatted(
-                                    world.setup.servers().get(server),
-                                    order.getClass().getSimpleName());
+                                    world.config.servers().get(server),
+                                    command.getClass().getSimpleName());
             case Message.Welcome(var server, var admitted) ->
-                    "to %s: Welcome %s"
-                            .formatted(world.setup.servers().get(server), admitted.incarnation());
+                    "to %s: Admitted %s"
+                            .formatted(world.config.servers().get(server), admitted.incarnation());
             case Message.LeaseReply reply ->
                     "lease of "
-                            + world.setup.servers().get(reply.server())
+                            + world.config.servers().get(reply.server())
                             + reply.incarnation()
                             + (reply.granted() ? " granted" : " refused");
-            case Message.LateAppend late -> "append to " + world.name(late.pid());
+            case Message.LateAppend late -> "append to " + world.name(late.entityId());
         };
     }
 
@@ -228,48 +228,48 @@ record Trace(Setup setup, boolean wallJumps, boolean atRest, List<Step> steps) {
      * @param message the law and how it broke; how may differ, the law may not
      */
     Trace shortened(String message) {
-        var law = law(message);
-        var kept = new java.util.ArrayList<>(steps);
-        for (int size = Math.max(1, kept.size() / 2); size >= 1; size /= 2) {
-            for (int at = kept.size() - size; at >= 0; at -= size) {
-                var fewer = new java.util.ArrayList<>(kept.subList(0, at));
-                fewer.addAll(kept.subList(Math.min(kept.size(), at + size), kept.size()));
-                var cut = new Trace(setup, wallJumps, false, List.copyOf(fewer)).untilBroken();
-                if (cut.isPresent() && law(cut.get().law()).equals(law)) {
-                    kept = new java.util.ArrayList<>(cut.get().steps());
-                    at = Math.min(at, kept.size());
+        var kind = violationKind(message);
+        var remainingSteps = new java.util.ArrayList<>(steps);
+        for (int chunkSize = Math.max(1, remainingSteps.size() / 2); chunkSize >= 1; chunkSize /= 2) {
+            for (int start = remainingSteps.size() - chunkSize; start >= 0; start -= chunkSize) {
+                var candidate = new java.util.ArrayList<>(remainingSteps.subList(0, start));
+                candidate.addAll(remainingSteps.subList(Math.min(remainingSteps.size(), start + chunkSize), remainingSteps.size()));
+                var violation = new Trace(config, wallClockJumps, false, List.copyOf(candidate)).runUntilViolation();
+                if (violation.isPresent() && violationKind(violation.get().message()).equals(kind)) {
+                    remainingSteps = new java.util.ArrayList<>(violation.get().steps());
+                    start = Math.min(start, remainingSteps.size());
                 }
             }
         }
-        return new Trace(setup, wallJumps, false, List.copyOf(kept));
+        return new Trace(config, wallClockJumps, false, List.copyOf(remainingSteps));
     }
 
     /** The words of the law, without the names and numbers of this time. */
-    private static String law(String message) {
-        for (var law : LAWS) {
-            if (message.contains(law)) {
-                return law;
+    private static String violationKind(String message) {
+        for (var kind : VIOLATION_KINDS) {
+            if (message.contains(kind)) {
+                return kind;
             }
         }
         return message;
     }
 
-    private java.util.Optional<RandomWalk.Violation> untilBroken() {
-        var world = new World(setup, wallJumps);
+    private java.util.Optional<RandomWalk.Violation> runUntilViolation() {
+        var world = new World(config, wallClockJumps);
         var stepper = new Stepper(world);
         try {
             for (var step : steps) {
                 stepper.take(step);
             }
             return java.util.Optional.empty();
-        } catch (Broken e) {
+        } catch (InvariantViolationException e) {
             return java.util.Optional.of(
                     new RandomWalk.Violation(
-                            String.valueOf(e.getMessage()), List.copyOf(stepper.taken), false));
+                            String.valueOf(e.getMessage()), List.copyOf(stepper.takenSteps), false));
         } catch (RuntimeException e) {
             return java.util.Optional.of(
                     new RandomWalk.Violation(
-                            "an exception: " + e, List.copyOf(stepper.taken), false));
+                            "an exception: " + e, List.copyOf(stepper.takenSteps), false));
         }
     }
 }

@@ -3,11 +3,11 @@ package dev.belay.explore;
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.cluster.Disarming;
+import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.fit.VmPriority;
 import dev.belay.explore.Message.Envelope;
-import dev.belay.explore.Message.Pid;
+import dev.belay.explore.Message.EntityId;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.VmName;
@@ -26,146 +26,146 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Everything that changes: nodes and their clocks, what is on its way, the entities' instances, the
- * journal and the servers. {@link Mechanics} changes it a step at a time. Node 0 is the witness,
+ * journal and the servers. {@link EntityRuntime} changes it a step at a time. Node 0 is the witness,
  * node i + 1 is server i.
  */
 final class World {
-    static final int MOST_MESSAGES = 60;
+    static final int MAX_MESSAGES = 60;
 
     private static final Instant START = Instant.parse("2026-11-01T12:00:00Z");
-    private static final Disarming DISARMING =
-            new Disarming(START, Duration.ofMinutes(30), "ada", "new switch");
+    private static final DisarmPeriod DISARM_PERIOD =
+            new DisarmPeriod(START, Duration.ofMinutes(30), "ada", "new switch");
 
-    static final int MAIN = 1;
+    static final int MAIN_PARTITION = 1;
 
     /** Cut off from the main one, except through nodes that are in both. */
-    static final int ISLAND = 2;
+    static final int ISOLATED_PARTITION = 2;
 
-    private static final int NOWHERE = 0;
+    private static final int NO_PARTITION = 0;
 
-    enum Jvm {
+    enum JvmState {
         UP,
         /** SIGSTOP. */
-        STOPPED,
+        PAUSED,
         DOWN
     }
 
     /**
-     * @param answered its word was given before the server was off; only without SEEN_OFF
+     * @param confirmedEarly its word was given before the server was off; only without SEEN_OFF
      */
-    record AgentCall(int server, Incarnation incarnation, boolean answered) {}
+    record FenceAgentCall(int server, Incarnation incarnation, boolean confirmedEarly) {}
 
     /** Between servers, the first before the second. */
-    record Wire(int one, int other) {
-        static Wire of(int a, int b) {
-            return new Wire(Math.min(a, b), Math.max(a, b));
+    record Link(int first, int second) {
+        static Link of(int a, int b) {
+            return new Link(Math.min(a, b), Math.max(a, b));
         }
     }
 
-    final Setup setup;
-    final Journal journal;
-    final Machine[] machines;
-    final Legs legs;
+    final WorldConfig config;
+    final JournalModel journal;
+    final ServerModel[] servers;
+    final DiskCopyModel diskCopies;
     final int[] clocks;
-    final Jvm[] jvms;
-    final boolean[] outCut;
-    final boolean[] inCut;
+    final JvmState[] jvmStates;
+    final boolean[] outboundCut;
+    final boolean[] inboundCut;
 
     /** Which networks each node is in, as bits: two nodes reach each other in one of them. */
-    final int[] nets;
+    final int[] partitions;
 
     /** The wires between two servers that are cut, while everybody else hears both. */
-    final Set<Wire> cutWires;
+    final Set<Link> cutLinks;
 
     /** Ticks since the clock of the node last slipped. */
-    final int[] steady;
+    final int[] ticksSinceDrift;
 
     final List<Envelope> network;
-    final List<Entity> entities;
-    final List<AgentCall> calls;
+    final List<EntityInstance> entities;
+    final List<FenceAgentCall> fenceAgentCalls;
 
     /** When an arbiter first missed the server; only without WAIT_FROM_THE_COMMIT. */
-    final int[] missed;
+    final int[] unreachableSince;
 
     /** What a granter that does not ask would grant; only without FRESH_GRANTS. */
-    Incarnation[] remembered;
+    Incarnation[] cachedIncarnations;
 
     /** Present while no VM may move by itself. */
-    Optional<Disarming> disarming = Optional.empty();
+    Optional<DisarmPeriod> disarmPeriod = Optional.empty();
 
     /** The arbiters' copy of the journal, which may lag: servers, and how many events there are. */
     ClusterView view;
 
-    int[] seenSeqs;
+    int[] viewSequenceNrs;
     int now;
-    int mostMessages = MOST_MESSAGES;
+    int maxMessages = MAX_MESSAGES;
 
     /** Faults that a search may still make. */
-    int faults = Integer.MAX_VALUE;
+    int faultBudget = Integer.MAX_VALUE;
 
-    private int nextMessage = 1;
-    private final boolean wallJumps;
+    private int nextMessageId = 1;
+    private final boolean wallClockJumps;
     @Nullable Consumer<String> log;
 
-    World(Setup setup, boolean wallJumps) {
-        this.setup = setup;
-        this.wallJumps = wallJumps;
-        int nodes = setup.servers().size() + 1;
-        journal = new Journal(setup);
-        machines = new Machine[nodes - 1];
-        for (int i = 0; i < machines.length; i++) {
-            machines[i] = new Machine(i, setup);
+    World(WorldConfig config, boolean wallClockJumps) {
+        this.config = config;
+        this.wallClockJumps = wallClockJumps;
+        int nodeCount = config.servers().size() + 1;
+        journal = new JournalModel(config);
+        servers = new ServerModel[nodeCount - 1];
+        for (int i = 0; i < servers.length; i++) {
+            servers[i] = new ServerModel(i, config);
         }
-        legs = new Legs(machines.length, setup.vms().size());
-        cutWires = new HashSet<>();
-        clocks = new int[nodes];
-        jvms = new Jvm[nodes];
-        Arrays.fill(jvms, Jvm.DOWN);
-        jvms[0] = Jvm.UP;
-        outCut = new boolean[nodes];
-        inCut = new boolean[nodes];
-        nets = new int[nodes];
-        Arrays.fill(nets, MAIN);
-        steady = new int[nodes];
+        diskCopies = new DiskCopyModel(servers.length, config.vms().size());
+        cutLinks = new HashSet<>();
+        clocks = new int[nodeCount];
+        jvmStates = new JvmState[nodeCount];
+        Arrays.fill(jvmStates, JvmState.DOWN);
+        jvmStates[0] = JvmState.UP;
+        outboundCut = new boolean[nodeCount];
+        inboundCut = new boolean[nodeCount];
+        partitions = new int[nodeCount];
+        Arrays.fill(partitions, MAIN_PARTITION);
+        ticksSinceDrift = new int[nodeCount];
         network = new ArrayList<>();
         entities = new ArrayList<>();
-        calls = new ArrayList<>();
-        missed = new int[machines.length];
-        Arrays.fill(missed, -1);
-        remembered = journal.granted();
+        fenceAgentCalls = new ArrayList<>();
+        unreachableSince = new int[servers.length];
+        Arrays.fill(unreachableSince, -1);
+        cachedIncarnations = journal.currentIncarnations();
         view = ClusterView.EMPTY;
-        seenSeqs = new int[setup.vms().size() + machines.length];
+        viewSequenceNrs = new int[config.vms().size() + servers.length];
     }
 
     private World(World other) {
-        setup = other.setup;
-        wallJumps = other.wallJumps;
+        config = other.config;
+        wallClockJumps = other.wallClockJumps;
         journal = other.journal.copy();
-        machines = new Machine[other.machines.length];
-        for (int i = 0; i < machines.length; i++) {
-            machines[i] = other.machines[i].copy();
+        servers = new ServerModel[other.servers.length];
+        for (int i = 0; i < servers.length; i++) {
+            servers[i] = other.servers[i].copy();
         }
-        legs = new Legs(other.legs);
-        cutWires = new HashSet<>(other.cutWires);
+        diskCopies = new DiskCopyModel(other.diskCopies);
+        cutLinks = new HashSet<>(other.cutLinks);
         clocks = other.clocks.clone();
-        jvms = other.jvms.clone();
-        outCut = other.outCut.clone();
-        inCut = other.inCut.clone();
-        nets = other.nets.clone();
-        steady = other.steady.clone();
+        jvmStates = other.jvmStates.clone();
+        outboundCut = other.outboundCut.clone();
+        inboundCut = other.inboundCut.clone();
+        partitions = other.partitions.clone();
+        ticksSinceDrift = other.ticksSinceDrift.clone();
         network = new ArrayList<>(other.network);
         entities = new ArrayList<>(other.entities.size());
         other.entities.forEach(entity -> entities.add(entity.copy()));
-        calls = new ArrayList<>(other.calls);
-        missed = other.missed.clone();
-        remembered = other.remembered;
-        disarming = other.disarming;
+        fenceAgentCalls = new ArrayList<>(other.fenceAgentCalls);
+        unreachableSince = other.unreachableSince.clone();
+        cachedIncarnations = other.cachedIncarnations;
+        disarmPeriod = other.disarmPeriod;
         view = other.view;
-        seenSeqs = other.seenSeqs;
+        viewSequenceNrs = other.viewSequenceNrs;
         now = other.now;
-        mostMessages = other.mostMessages;
-        faults = other.faults;
-        nextMessage = other.nextMessage;
+        maxMessages = other.maxMessages;
+        faultBudget = other.faultBudget;
+        nextMessageId = other.nextMessageId;
     }
 
     World copy() {
@@ -175,61 +175,61 @@ final class World {
     // ---- nodes
 
     String nodeName(int node) {
-        return node == 0 ? "witness" : setup.servers().get(node - 1).value();
+        return node == 0 ? "witness" : config.servers().get(node - 1).value();
     }
 
     boolean hasPower(int node) {
-        return node == 0 || machines[node - 1].powered;
+        return node == 0 || servers[node - 1].poweredOn;
     }
 
-    boolean works(int node) {
-        return hasPower(node) && jvms[node] == Jvm.UP;
+    boolean isRunning(int node) {
+        return hasPower(node) && jvmStates[node] == JvmState.UP;
     }
 
     /** Whether a VM can be on two of them now. */
-    boolean hasTwoServers() {
-        return Arrays.stream(machines).filter(machine -> works(machine.node())).count() >= 2;
+    boolean hasTwoRunningServers() {
+        return Arrays.stream(servers).filter(server -> isRunning(server.nodeIndex())).count() >= 2;
     }
 
-    boolean isCut(int node) {
-        return outCut[node] || inCut[node];
+    boolean isDisconnected(int node) {
+        return outboundCut[node] || inboundCut[node];
     }
 
     /** Whether two servers reach each other, in both directions. */
-    boolean linked(int server, int other) {
-        return machines[server].powered
-                && machines[other].powered
-                && !isCut(server + 1)
-                && !isCut(other + 1)
-                && (nets[server + 1] & nets[other + 1]) != 0
-                && !cutWires.contains(Wire.of(server, other));
+    boolean areConnected(int server, int other) {
+        return servers[server].poweredOn
+                && servers[other].poweredOn
+                && !isDisconnected(server + 1)
+                && !isDisconnected(other + 1)
+                && (partitions[server + 1] & partitions[other + 1]) != 0
+                && !cutLinks.contains(Link.of(server, other));
     }
 
-    private boolean severed(int node, int other) {
-        return (nets[node] & nets[other]) == 0 || isWireCut(node, other);
+    private boolean areSeparated(int node, int other) {
+        return (partitions[node] & partitions[other]) == 0 || isLinkCut(node, other);
     }
 
-    private boolean isWireCut(int node, int other) {
+    private boolean isLinkCut(int node, int other) {
         return node > 0
                 && other > 0
-                && !cutWires.isEmpty()
-                && cutWires.contains(Wire.of(node - 1, other - 1));
+                && !cutLinks.isEmpty()
+                && cutLinks.contains(Link.of(node - 1, other - 1));
     }
 
     /** Whether the others of a majority answer it: three voters, the witness and two servers. */
     boolean reachesQuorum(int node) {
-        return works(node) && !isCut(node) && (nets[node] & quorum()) != 0;
+        return isRunning(node) && !isDisconnected(node) && (partitions[node] & quorumPartition()) != 0;
     }
 
     /** The network in which it is. */
-    private int quorum() {
-        return isMajority(ISLAND) ? ISLAND : isMajority(MAIN) ? MAIN : NOWHERE;
+    private int quorumPartition() {
+        return isMajority(ISOLATED_PARTITION) ? ISOLATED_PARTITION : isMajority(MAIN_PARTITION) ? MAIN_PARTITION : NO_PARTITION;
     }
 
-    private boolean isMajority(int net) {
+    private boolean isMajority(int partition) {
         int voters = 0;
-        for (int i = 0; i < Math.min(3, jvms.length); i++) {
-            if (works(i) && !isCut(i) && (nets[i] & net) != 0) {
+        for (int i = 0; i < Math.min(3, jvmStates.length); i++) {
+            if (isRunning(i) && !isDisconnected(i) && (partitions[i] & partition) != 0) {
                 voters++;
             }
         }
@@ -237,21 +237,21 @@ final class World {
     }
 
     /** Cut off from where the quorum is, or from everybody. */
-    boolean isApart(int node) {
-        return isCut(node) || (nets[node] & (isMajority(ISLAND) ? ISLAND : MAIN)) == 0;
+    boolean isIsolated(int node) {
+        return isDisconnected(node) || (partitions[node] & (isMajority(ISOLATED_PARTITION) ? ISOLATED_PARTITION : MAIN_PARTITION)) == 0;
     }
 
     /** Wall time: told to decisions, and wrong by hours now and then. */
-    Instant wall() {
-        long jump = wallJumps ? (now * 7919L % 5 - 2) * 3600 : 0;
-        return wallJumps ? START.plusSeconds(now / 2 + jump) : START;
+    Instant wallTime() {
+        long jump = wallClockJumps ? (now * 7919L % 5 - 2) * 3600 : 0;
+        return wallClockJumps ? START.plusSeconds(now / 2 + jump) : START;
     }
 
     // ---- what is on its way
 
     /** What is on its way already is not sent twice, and there is room for so much only. */
     void send(int from, Message message) {
-        if (network.size() >= mostMessages) {
+        if (network.size() >= maxMessages) {
             return;
         }
         for (var envelope : network) {
@@ -259,7 +259,7 @@ final class World {
                 return;
             }
         }
-        network.add(new Envelope(nextMessage++, from, message));
+        network.add(new Envelope(nextMessageId++, from, message));
     }
 
     @Nullable Envelope message(int id) {
@@ -271,129 +271,129 @@ final class World {
         return null;
     }
 
-    boolean arrives(Envelope envelope) {
-        if (outCut[envelope.from()] && !(envelope.message() instanceof Message.LateAppend)) {
+    boolean isDeliverable(Envelope envelope) {
+        if (outboundCut[envelope.from()] && !(envelope.message() instanceof Message.LateAppend)) {
             return false;
         }
         return switch (envelope.message()) {
             case Message.ToVm(var vm, _) ->
-                    reachable(instance(new Pid(true, vm), 0), envelope.from());
+                    isReachable(instance(new EntityId(true, vm), 0), envelope.from());
             case Message.ToServer(var server, _) ->
-                    reachable(instance(new Pid(false, server), 0), envelope.from());
+                    isReachable(instance(new EntityId(false, server), 0), envelope.from());
             case Message.ToNode(var server, _) -> reachesNode(server + 1, envelope.from());
-            case Message.Order(var server, _) -> reachesNode(server + 1, envelope.from());
+            case Message.CommandToNode(var server, _) -> reachesNode(server + 1, envelope.from());
             case Message.Welcome(var server, _) -> reachesNode(server + 1, envelope.from());
             case Message.LeaseReply reply ->
-                    works(reply.server() + 1) && !inCut[reply.server() + 1];
+                    isRunning(reply.server() + 1) && !inboundCut[reply.server() + 1];
             case Message.LateAppend _ -> true;
         };
     }
 
     private boolean reachesNode(int node, int from) {
-        return works(node) && !severed(from, node) && (!inCut[node] || from == node);
+        return isRunning(node) && !areSeparated(from, node) && (!inboundCut[node] || from == node);
     }
 
-    private boolean reachable(@Nullable Entity entity, int from) {
+    private boolean isReachable(@Nullable EntityInstance entity, int from) {
         return entity != null
-                && works(entity.node)
-                && !severed(from, entity.node)
-                && (entity.node == from || (!inCut[entity.node] && !outCut[from]));
+                && isRunning(entity.node)
+                && !areSeparated(from, entity.node)
+                && (entity.node == from || (!inboundCut[entity.node] && !outboundCut[from]));
     }
 
     // ---- entities
 
-    Pid pid(int number) {
-        int vms = setup.vms().size();
-        return number < vms ? new Pid(true, number) : new Pid(false, number - vms);
+    EntityId entityId(int entityIndex) {
+        int vmCount = config.vms().size();
+        return entityIndex < vmCount ? new EntityId(true, entityIndex) : new EntityId(false, entityIndex - vmCount);
     }
 
-    int number(Pid pid) {
-        return pid.vm() ? pid.index() : setup.vms().size() + pid.index();
+    int entityIndex(EntityId entityId) {
+        return entityId.isVm() ? entityId.index() : config.vms().size() + entityId.index();
     }
 
-    int pids() {
-        return setup.vms().size() + setup.servers().size();
+    int entityCount() {
+        return config.vms().size() + config.servers().size();
     }
 
-    String name(Pid pid) {
-        return pid.vm()
-                ? setup.vms().get(pid.index()).value()
-                : "server " + setup.servers().get(pid.index());
+    String name(EntityId entityId) {
+        return entityId.isVm()
+                ? config.vms().get(entityId.index()).value()
+                : "server " + config.servers().get(entityId.index());
     }
 
-    @Nullable Entity instance(Pid pid, int which) {
-        int seen = 0;
+    @Nullable EntityInstance instance(EntityId entityId, int instanceIndex) {
+        int count = 0;
         for (var entity : entities) {
-            if (entity.pid.equals(pid) && seen++ == which) {
+            if (entity.entityId.equals(entityId) && count++ == instanceIndex) {
                 return entity;
             }
         }
         return null;
     }
 
-    int instances(Pid pid) {
-        int seen = 0;
+    int instanceCount(EntityId entityId) {
+        int count = 0;
         for (var entity : entities) {
-            if (entity.pid.equals(pid)) {
-                seen++;
+            if (entity.entityId.equals(entityId)) {
+                count++;
             }
         }
-        return seen;
+        return count;
     }
 
-    void look() {
-        var servers = new ArrayList<ClusterView.ServerView>();
-        for (int i = 0; i < machines.length; i++) {
+    void refreshView() {
+        var serverViews = new ArrayList<ClusterView.ServerView>();
+        for (int i = 0; i < servers.length; i++) {
             var state = journal.server(i);
             if (!(state instanceof ServerState.Unknown)) {
                 var live = ServerState.live(state);
-                servers.add(
+                serverViews.add(
                         new ClusterView.ServerView(
-                                setup.servers().get(i),
-                                journal.newest(i),
+                                config.servers().get(i),
+                                journal.latestIncarnation(i),
                                 live.isPresent(),
-                                works(i + 1) && !isApart(i + 1),
-                                state instanceof ServerState.Doubted,
-                                state instanceof ServerState.Known known
-                                        && known.losses().quarantined(),
-                                state instanceof ServerState.Live s && s.freeze().isPresent(),
+                                isRunning(i + 1) && !isIsolated(i + 1),
+                                state instanceof ServerState.Suspect,
+                                state instanceof ServerState.Registered registered
+                                        && registered.failures().quarantined(),
+                                state instanceof ServerState.Live liveState && liveState.fencingSuspension().isPresent(),
                                 live.map(ServerState.Live::freeMiB).orElse(0),
-                                Setup.SERVER_MEMORY,
+                                WorldConfig.SERVER_MEMORY_MIB,
                                 maintenance(i),
-                                Optional.of(Setup.QEMU),
+                                Optional.of(WorldConfig.QEMU),
                                 live.map(ServerState.Live::components).orElse(List.of()),
                                 Map.of()));
             }
         }
-        var claims = new ArrayList<ClusterView.Claim>();
-        for (int i = 0; i < setup.vms().size(); i++) {
-            VmPriority.claim(journal.vm(i), disarming).ifPresent(claims::add);
+        var claims = new ArrayList<ClusterView.MemoryClaim>();
+        for (int i = 0; i < config.vms().size(); i++) {
+            VmPriority.memoryClaim(journal.vm(i), disarmPeriod).ifPresent(claims::add);
         }
-        view = new ClusterView(servers, disarming, claims);
-        seenSeqs = new int[pids()];
-        for (int i = 0; i < seenSeqs.length; i++) {
-            seenSeqs[i] = journal.seq(pid(i));
+        view = new ClusterView(serverViews, disarmPeriod, claims);
+        viewSequenceNrs = new int[entityCount()];
+        for (int i = 0; i < viewSequenceNrs.length; i++) {
+            viewSequenceNrs[i] = journal.sequenceNr(entityId(i));
         }
     }
 
-    boolean disarm(boolean off) {
-        var before = disarming;
-        disarming = off ? Optional.of(DISARMING) : Optional.empty();
-        return !disarming.equals(before);
+    boolean setDisarmed(boolean disarmed) {
+        var before = disarmPeriod;
+        disarmPeriod = disarmed ? Optional.of(DISARM_PERIOD) : Optional.empty();
+        return !disarmPeriod.equals(before);
     }
 
     /** The lease terms in the configuration of this node, with which it came up. */
-    LeaseTerms terms(int node) {
-        return node == 0 ? setup.terms(setup.lease()) : machines[node - 1].terms();
+    LeaseTerms leaseTerms(int node) {
+        return node == 0 ? config.leaseTerms(config.leaseTicks()) : servers[node - 1].leaseTerms();
     }
 
     Optional<ServerState.Maintenance> maintenance(int server) {
-        return journal.server(server) instanceof ServerState.Known known
-                ? known.maintenance()
+        return journal.server(server) instanceof ServerState.Registered registered
+                ? registered.maintenance()
                 : Optional.empty();
     }
 
-    Health memory(int server) {
+    Health memoryHealth(int server) {
         return ServerState.live(journal.server(server)).stream()
                 .flatMap(live -> live.components().stream())
                 .map(Component::health)
@@ -401,26 +401,26 @@ final class World {
                 .orElse(Health.HEALTHY);
     }
 
-    /** Whether {@link #look} would see something new. */
-    boolean isBehind() {
-        var before = view;
-        var seqs = seenSeqs;
-        look();
-        boolean news = !view.equals(before) || !Arrays.equals(seenSeqs, seqs);
-        view = before;
-        seenSeqs = seqs;
-        return news;
+    /** Whether {@link #refreshView} would see something new. */
+    boolean isViewStale() {
+        var previousView = view;
+        var previousSequenceNrs = viewSequenceNrs;
+        refreshView();
+        boolean changed = !view.equals(previousView) || !Arrays.equals(viewSequenceNrs, previousSequenceNrs);
+        view = previousView;
+        viewSequenceNrs = previousSequenceNrs;
+        return changed;
     }
 
     /** Whether another server holds the lock of the VM's shared disk. */
-    boolean locked(Machine machine, VmName vm) {
-        if (!setup.shared() || !setup.holds(Rule.DISK_LOCK)) {
+    boolean isLockedElsewhere(ServerModel server, VmName vm) {
+        if (!config.hasSharedDisks() || !config.isEnabled(Rule.DISK_LOCK)) {
             return false;
         }
-        for (var other : machines) {
-            if (other != machine && other.powered) {
-                for (var qemu : other.processes.all) {
-                    if (qemu.right().vm().equals(vm) && qemu.part().usesDisks()) {
+        for (var other : servers) {
+            if (other != server && other.poweredOn) {
+                for (var qemu : other.hypervisor.qemus) {
+                    if (qemu.runRight().vm().equals(vm) && qemu.role().usesDisks()) {
                         return true;
                     }
                 }
@@ -431,16 +431,16 @@ final class World {
 
     // ---- words
 
-    void say(Supplier<String> what) {
+    void trace(Supplier<String> message) {
         if (log != null) {
-            log.accept(what.get());
+            log.accept(message.get());
         }
     }
 
-    void tell(int node, Object before, Object input, Object after) {
+    void traceTransition(int node, Object before, Object input, Object after) {
         if (log != null && !before.equals(after)) {
             log.accept(
-                    nodeName(node) + ": " + Words.of(input) + ": " + Words.change(before, after));
+                    nodeName(node) + ": " + TraceFormat.describe(input) + ": " + TraceFormat.transition(before, after));
         }
     }
 }

@@ -15,54 +15,54 @@ final class WorldKeys {
      * are as they are left; what is only told is left out.
      */
     static List<Object> of(World world) {
-        var all = new ArrayList<Object>();
-        all.add(world.journal.key());
-        for (var machine : world.machines) {
-            all.add(machine.key(world));
+        var parts = new ArrayList<Object>();
+        parts.add(world.journal.stateKey());
+        for (var server : world.servers) {
+            parts.add(server.stateKey(world));
         }
-        all.add(Arrays.asList(world.jvms.clone()));
-        var bits = new ArrayList<Object>();
-        for (int i = 0; i < world.jvms.length; i++) {
-            bits.add(world.outCut[i]);
-            bits.add(world.inCut[i]);
-            bits.add(world.nets[i]);
-            bits.add(Math.min(world.steady[i], world.setup.slipEvery()));
+        parts.add(Arrays.asList(world.jvmStates.clone()));
+        var nodeStates = new ArrayList<Object>();
+        for (int i = 0; i < world.jvmStates.length; i++) {
+            nodeStates.add(world.outboundCut[i]);
+            nodeStates.add(world.inboundCut[i]);
+            nodeStates.add(world.partitions[i]);
+            nodeStates.add(Math.min(world.ticksSinceDrift[i], world.config.minDriftInterval()));
         }
-        all.add(bits);
-        if (world.setup.pairs()) {
-            all.add(world.legs.key());
-            all.add(Set.copyOf(world.cutWires));
+        parts.add(nodeStates);
+        if (world.config.hasPairs()) {
+            parts.add(world.diskCopies.stateKey());
+            parts.add(Set.copyOf(world.cutLinks));
         }
         for (var entity : world.entities) {
-            all.add(
-                    entity.key(
-                            world.clocks[entity.node], world.journal.seq(entity.pid) - entity.seq));
-            all.add(world.seenSeqs[world.number(entity.pid)] > entity.seq);
+            parts.add(
+                    entity.stateKey(
+                            world.clocks[entity.node], world.journal.sequenceNr(entity.entityId) - entity.sequenceNr));
+            parts.add(world.viewSequenceNrs[world.entityIndex(entity.entityId)] > entity.sequenceNr);
         }
-        all.add(new HashSet<>(world.calls));
-        all.add(world.view);
-        all.add(world.disarming);
-        all.add(world.faults);
-        if (!world.setup.holds(Rule.FRESH_GRANTS)) {
-            all.add(Arrays.asList(world.remembered));
+        parts.add(new HashSet<>(world.fenceAgentCalls));
+        parts.add(world.view);
+        parts.add(world.disarmPeriod);
+        parts.add(world.faultBudget);
+        if (!world.config.isEnabled(Rule.FRESH_GRANTS)) {
+            parts.add(Arrays.asList(world.cachedIncarnations));
         }
-        if (!world.setup.holds(Rule.WAIT_FROM_THE_COMMIT)) {
-            for (int at : world.missed) {
-                all.add(at < 0 ? -1 : Math.min(world.setup.proofWait() + 1, world.clocks[0] - at));
+        if (!world.config.isEnabled(Rule.WAIT_FROM_THE_COMMIT)) {
+            for (int since : world.unreachableSince) {
+                parts.add(since < 0 ? -1 : Math.min(world.config.leaseWaitTicks() + 1, world.clocks[0] - since));
             }
         }
-        return all;
+        return parts;
     }
 
     static List<Object> messages(World world) {
         var messages = new ArrayList<Object>(world.network.size());
         for (var envelope : world.network) {
-            messages.add(List.of(envelope.from(), relative(world, envelope.message())));
+            messages.add(List.of(envelope.from(), normalize(world, envelope.message())));
         }
         return messages;
     }
 
-    private static Object relative(World world, Message message) {
+    private static Object normalize(World world, Message message) {
         return switch (message) {
             case Message.LeaseReply reply ->
                     new Message.LeaseReply(
@@ -71,16 +71,16 @@ final class WorldKeys {
                             reply.granted(),
                             Math.max(
                                     0,
-                                    reply.sent()
-                                            + world.machines[reply.server()].leaseLength
+                                    reply.requestedAt()
+                                            + world.servers[reply.server()].leaseTicks
                                             - world.clocks[reply.server() + 1]));
             case Message.LateAppend late ->
                     new Message.LateAppend(
-                            late.pid(), world.journal.seq(late.pid()) - late.base(), late.events());
+                            late.entityId(), world.journal.sequenceNr(late.entityId()) - late.expectedSeq(), late.events());
             case Message.ToVm _,
                     Message.ToServer _,
                     Message.ToNode _,
-                    Message.Order _,
+                    Message.CommandToNode _,
                     Message.Welcome _ ->
                     message;
         };

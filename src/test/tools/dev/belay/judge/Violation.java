@@ -6,4 +6,4 @@ package dev.belay.judge;
  * @param rule which one, in a word
  * @param at in ns, on the history's clock
  */
-public record Violation(String rule, long at, String vm, String what) {}
+public record Violation(String rule, long at, String vm, String description) {}

@@ -13,45 +13,45 @@ final class Database implements AutoCloseable {
     private final Connection connection;
 
     Database(DebianGuest guest) throws IOException {
-        var how = new Properties();
-        how.setProperty("user", "bench");
-        how.setProperty("sslmode", "disable");
-        how.setProperty("connectTimeout", "30");
-        how.setProperty("socketTimeout", Long.toString(SteadyClient.LONGEST_WAIT.toSeconds()));
+        var properties = new Properties();
+        properties.setProperty("user", "bench");
+        properties.setProperty("sslmode", "disable");
+        properties.setProperty("connectTimeout", "30");
+        properties.setProperty("socketTimeout", Long.toString(SteadyClient.REPLY_TIMEOUT.toSeconds()));
         try {
             connection =
                     DriverManager.getConnection(
-                            "jdbc:postgresql://" + guest.address() + "/bench", how);
+                            "jdbc:postgresql://" + guest.address() + "/bench", properties);
         } catch (SQLException e) {
-            throw failed(e);
+            throw toIoException(e);
         }
     }
 
     /** Something that one asks a data base. */
     @FunctionalInterface
     interface Work<T> {
-        T on(Connection connection) throws SQLException;
+        T run(Connection connection) throws SQLException;
     }
 
-    <T> T ask(Work<T> work) throws IOException {
+    <T> T execute(Work<T> work) throws IOException {
         try {
-            return work.on(connection);
+            return work.run(connection);
         } catch (SQLException e) {
-            throw failed(e);
+            throw toIoException(e);
         }
     }
 
     /** Answers a question that has one number for an answer. */
-    static long number(PreparedStatement question) throws SQLException {
-        try (var rows = question.executeQuery()) {
+    static long queryLong(PreparedStatement statement) throws SQLException {
+        try (var rows = statement.executeQuery()) {
             if (!rows.next()) {
-                throw new SQLException("query returned no rows: " + question);
+                throw new SQLException("query returned no rows: " + statement);
             }
             return rows.getLong(1);
         }
     }
 
-    private static IOException failed(SQLException e) {
+    private static IOException toIoException(SQLException e) {
         return new IOException("database error: " + e.getMessage(), e);
     }
 
@@ -60,7 +60,7 @@ final class Database implements AutoCloseable {
         try {
             connection.close();
         } catch (SQLException e) {
-            throw failed(e);
+            throw toIoException(e);
         }
     }
 }

@@ -5,7 +5,7 @@ import java.util.function.BiPredicate;
 
 /** Lines in the guest's data base, numbered in the order in which they came. */
 public final class DatabaseLines implements AutoCloseable {
-    private static final int AT_ONCE = 1000;
+    private static final int FETCH_SIZE = 1000;
 
     private final Database database;
 
@@ -15,22 +15,22 @@ public final class DatabaseLines implements AutoCloseable {
 
     /** Adds a line, and returns its number once it is on the disk. */
     public long append(String line) throws IOException {
-        return database.ask(connection -> {
-            try (var entry =
+        return database.execute(connection -> {
+            try (var insert =
                     connection.prepareStatement(
                             "insert into lines (text) values (?) returning number")) {
-                entry.setString(1, line);
-                return Database.number(entry);
+                insert.setString(1, line);
+                return Database.queryLong(insert);
             }
         });
     }
 
     /** The number of the last line. */
-    public long length() throws IOException {
-        return database.ask(connection -> {
-            try (var question =
+    public long lastLineNumber() throws IOException {
+        return database.execute(connection -> {
+            try (var query =
                     connection.prepareStatement("select coalesce(max(number), 0) from lines")) {
-                return Database.number(question);
+                return Database.queryLong(query);
             }
         });
     }
@@ -38,20 +38,20 @@ public final class DatabaseLines implements AutoCloseable {
     /**
      * Reads all lines in their order.
      *
-     * @param reader takes a line with its number, and says whether more are wanted
+     * @param visitor takes a line with its number, and says whether more are wanted
      */
-    public void read(BiPredicate<Long, String> reader) throws IOException {
+    public void read(BiPredicate<Long, String> visitor) throws IOException {
         boolean _ =
-                database.ask(connection -> {
+                database.execute(connection -> {
                     // Only in a transaction the rows come in parts.
                     connection.setAutoCommit(false);
-                    try (var question =
+                    try (var query =
                             connection.prepareStatement(
                                     "select number, text from lines order by number")) {
-                        question.setFetchSize(AT_ONCE);
-                        try (var lines = question.executeQuery()) {
+                        query.setFetchSize(FETCH_SIZE);
+                        try (var lines = query.executeQuery()) {
                             while (lines.next()
-                                    && reader.test(lines.getLong(1), lines.getString(2))) {
+                                    && visitor.test(lines.getLong(1), lines.getString(2))) {
                                 // Each line is taken in the condition.
                             }
                         }

@@ -1,15 +1,15 @@
 package dev.belay.programs;
 
-import dev.belay.lab.Conversation;
+import dev.belay.lab.GuestConnection;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.ThreadLocalRandom;
 
 /** Looks up an account, as {@code pgbench -S} does. */
-public final class DatabaseReader implements Conversation {
-    static final int ACCOUNTS = 500_000;
-    private static final int LOOKS_AT_THE_CLOCK = 10;
+public final class DatabaseReader implements GuestConnection {
+    static final int ACCOUNT_COUNT = 500_000;
+    private static final int CLOCK_SAMPLES = 10;
 
     private final Database database;
 
@@ -18,13 +18,13 @@ public final class DatabaseReader implements Conversation {
     }
 
     @Override
-    public boolean ask(long number) throws IOException {
-        return database.ask(connection -> {
-            try (var question =
+    public boolean exchange(long number) throws IOException {
+        return database.execute(connection -> {
+            try (var query =
                     connection.prepareStatement(
                             "select abalance from pgbench_accounts where aid = ?")) {
-                question.setInt(1, ThreadLocalRandom.current().nextInt(ACCOUNTS) + 1);
-                var _ = Database.number(question);
+                query.setInt(1, ThreadLocalRandom.current().nextInt(ACCOUNT_COUNT) + 1);
+                var _ = Database.queryLong(query);
                 return true;
             }
         });
@@ -34,26 +34,26 @@ public final class DatabaseReader implements Conversation {
      * How far the guest's clock is behind this machine's; negative when it is ahead. Of several
      * looks the quickest counts, as its answer is the least old.
      */
-    public Duration clockBehind() throws IOException {
-        return database.ask(connection -> {
-            try (var question =
+    public Duration clockLag() throws IOException {
+        return database.execute(connection -> {
+            try (var query =
                     connection.prepareStatement(
                             "select (extract(epoch from clock_timestamp()) * 1000000)::bigint")) {
-                var shortest = Long.MAX_VALUE;
-                var behind = Duration.ZERO;
-                for (int look = 0; look < LOOKS_AT_THE_CLOCK; look++) {
-                    var asked = System.nanoTime();
-                    var told = Duration.ofNanos(Database.number(question) * 1000);
-                    var took = System.nanoTime() - asked;
-                    if (took < shortest) {
-                        shortest = took;
-                        behind =
+                var shortestRoundTrip = Long.MAX_VALUE;
+                var lag = Duration.ZERO;
+                for (int sample = 0; sample < CLOCK_SAMPLES; sample++) {
+                    var sentAt = System.nanoTime();
+                    var guestTime = Duration.ofNanos(Database.queryLong(query) * 1000);
+                    var roundTrip = System.nanoTime() - sentAt;
+                    if (roundTrip < shortestRoundTrip) {
+                        shortestRoundTrip = roundTrip;
+                        lag =
                                 Duration.between(Instant.EPOCH, Instant.now())
-                                        .minusNanos(took / 2)
-                                        .minus(told);
+                                        .minusNanos(roundTrip / 2)
+                                        .minus(guestTime);
                     }
                 }
-                return behind;
+                return lag;
             }
         });
     }

@@ -1,6 +1,6 @@
 package dev.belay.programs;
 
-import dev.belay.lab.Conversation;
+import dev.belay.lab.GuestConnection;
 import java.io.IOException;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -10,12 +10,12 @@ import java.util.concurrent.ThreadLocalRandom;
 /**
  * Books an amount on an account, a teller and a branch in one transaction, as {@code pgbench} does.
  * The entry in the history bears the writer's name and the transaction's number, so that {@link
- * Books} can tell whether it is there.
+ * TransactionAudit} can tell whether it is there.
  */
-public final class DatabaseWriter implements Conversation {
-    private static final int BRANCHES = 5;
-    private static final int TELLERS = 50;
-    private static final int MOST = 5000;
+public final class DatabaseWriter implements GuestConnection {
+    private static final int BRANCH_COUNT = 5;
+    private static final int TELLER_COUNT = 50;
+    private static final int MAX_AMOUNT = 5000;
 
     private final Database database;
 
@@ -24,7 +24,7 @@ public final class DatabaseWriter implements Conversation {
 
     public DatabaseWriter(DebianGuest guest) throws IOException {
         database = new Database(guest);
-        database.ask(connection -> {
+        database.execute(connection -> {
             connection.setAutoCommit(false);
             return true;
         });
@@ -35,61 +35,61 @@ public final class DatabaseWriter implements Conversation {
     }
 
     @Override
-    public boolean ask(long number) throws IOException {
-        return database.ask(connection -> {
-            book(connection, number);
+    public boolean exchange(long transactionNumber) throws IOException {
+        return database.execute(connection -> {
+            runTransaction(connection, transactionNumber);
             connection.commit();
             return true;
         });
     }
 
-    private void book(Connection connection, long number) throws SQLException {
-        var dice = ThreadLocalRandom.current();
-        int amount = dice.nextInt(-MOST, MOST + 1);
-        int account = dice.nextInt(DatabaseReader.ACCOUNTS) + 1;
-        int teller = dice.nextInt(TELLERS) + 1;
-        int branch = dice.nextInt(BRANCHES) + 1;
-        add(
+    private void runTransaction(Connection connection, long transactionNumber) throws SQLException {
+        var random = ThreadLocalRandom.current();
+        int amount = random.nextInt(-MAX_AMOUNT, MAX_AMOUNT + 1);
+        int account = random.nextInt(DatabaseReader.ACCOUNT_COUNT) + 1;
+        int teller = random.nextInt(TELLER_COUNT) + 1;
+        int branch = random.nextInt(BRANCH_COUNT) + 1;
+        addToBalance(
                 connection,
                 "update pgbench_accounts set abalance = abalance + ? where aid = ?",
                 amount,
                 account);
-        try (var question =
+        try (var query =
                 connection.prepareStatement(
                         "select abalance from pgbench_accounts where aid = ?")) {
-            question.setInt(1, account);
-            var _ = Database.number(question);
+            query.setInt(1, account);
+            var _ = Database.queryLong(query);
         }
-        add(
+        addToBalance(
                 connection,
                 "update pgbench_tellers set tbalance = tbalance + ? where tid = ?",
                 amount,
                 teller);
-        add(
+        addToBalance(
                 connection,
                 "update pgbench_branches set bbalance = bbalance + ? where bid = ?",
                 amount,
                 branch);
-        try (var entry =
+        try (var insert =
                 connection.prepareStatement(
                         "insert into pgbench_history (tid, bid, aid, delta, mtime, filler)"
                                 + " values (?, ?, ?, ?, current_timestamp, ?)")) {
-            entry.setInt(1, teller);
-            entry.setInt(2, branch);
-            entry.setInt(3, account);
-            entry.setInt(4, amount);
-            entry.setString(5, name + " " + number);
-            entry.executeUpdate();
+            insert.setInt(1, teller);
+            insert.setInt(2, branch);
+            insert.setInt(3, account);
+            insert.setInt(4, amount);
+            insert.setString(5, name + " " + transactionNumber);
+            insert.executeUpdate();
         }
     }
 
-    private static void add(Connection connection, String update, int amount, int to)
+    private static void addToBalance(Connection connection, String updateSql, int amount, int id)
             throws SQLException {
-        try (var booking = connection.prepareStatement(update)) {
-            booking.setInt(1, amount);
-            booking.setInt(2, to);
-            if (booking.executeUpdate() != 1) {
-                throw new SQLException("row " + to + " not found for: " + update);
+        try (var statement = connection.prepareStatement(updateSql)) {
+            statement.setInt(1, amount);
+            statement.setInt(2, id);
+            if (statement.executeUpdate() != 1) {
+                throw new SQLException("row " + id + " not found for: " + updateSql);
             }
         }
     }

@@ -16,41 +16,41 @@ import java.util.Map;
  * A VM of Debian with nginx, OpenSSH, PostgreSQL and Samba, as {@code deployment/guest/programs.sh}
  * makes it.
  *
- * @param files the folder with its disk, kernel and keys
+ * @param imageDirectory the folder with its disk, kernel and keys
  */
-public record DebianGuest(String name, String address, Path files) {
-    private static final String FOLDER = "BELAY_GUEST_PROGRAMS";
+public record DebianGuest(String name, String address, Path imageDirectory) {
+    private static final String IMAGE_DIRECTORY_ENV_VAR = "BELAY_GUEST_PROGRAMS";
     public static final int MEMORY_MIB = 512;
 
     /** Under emulation systemd and all its services need a minute or two. */
-    public static final Duration BOOT = Duration.ofMinutes(10);
+    public static final Duration BOOT_TIMEOUT = Duration.ofMinutes(10);
 
-    private static final Duration LOOK = Duration.ofMillis(500);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
     /** Creates such a VM at level RESTART, and waits until all its programs answer. */
-    public static DebianGuest create(Lab lab, String name, LabOptions.Progress progress) {
-        var files = folder();
-        var vm = lab.vm(name, address -> spec(name, address, files));
-        var guest = new DebianGuest(name, vm.address(), files);
-        guest.awaitPrograms(progress);
+    public static DebianGuest create(Lab lab, String name, LabOptions.ProgressListener progress) {
+        var imageDirectory = findImageDirectory();
+        var vm = lab.createVm(name, address -> spec(name, address, imageDirectory));
+        var guest = new DebianGuest(name, vm.address(), imageDirectory);
+        guest.awaitServices(progress);
         return guest;
     }
 
-    private static Path folder() {
-        var folder = System.getenv(FOLDER);
-        if (folder == null || folder.isBlank()) {
+    private static Path findImageDirectory() {
+        var directory = System.getenv(IMAGE_DIRECTORY_ENV_VAR);
+        if (directory == null || directory.isBlank()) {
             throw new LabException(
-                    FOLDER
+                    IMAGE_DIRECTORY_ENV_VAR
                             + " is not set; set it to the directory printed by deployment/guest/programs.sh");
         }
-        return Path.of(folder);
+        return Path.of(directory);
     }
 
-    private static ObjectNode spec(String name, String address, Path files) {
+    private static ObjectNode spec(String name, String address, Path imageDirectory) {
         var spec = JsonNodeFactory.instance.objectNode();
         spec.put("name", name).put("level", "restart").put("cpus", 1).put("memoryMiB", MEMORY_MIB);
         spec.put("guestAgent", true);
-        var boot = new DebianGuest(name, address, files).boot();
+        var boot = new DebianGuest(name, address, imageDirectory).kernelBoot();
         spec.put("kernel", boot.kernel())
                 .put("initrd", boot.initrd())
                 .put("commandLine", boot.commandLine());
@@ -59,38 +59,38 @@ public record DebianGuest(String name, String address, Path files) {
                 .put("name", "root")
                 .put("kind", "mirrored")
                 .put("format", "raw")
-                .put("image", files.resolve("disk").toString());
+                .put("image", imageDirectory.resolve("disk").toString());
         spec.putArray("nics").addObject().put("bridge", "br0").put("address", address);
         return spec;
     }
 
-    public KernelBoot boot() {
+    public KernelBoot kernelBoot() {
         return new KernelBoot(
-                files.resolve("vmlinuz").toString(),
-                files.resolve("initrd").toString(),
+                imageDirectory.resolve("vmlinuz").toString(),
+                imageDirectory.resolve("initrd").toString(),
                 "console=ttyS0 quiet root=/dev/vda rw panic=-1 no_timer_check tsc=unstable ipv6.disable=1 net.ifnames=0 ip=%s:::255.255.255.0::eth0:off"
                         .formatted(address));
     }
 
     /** Waits until all its programs answer, as after a boot. */
-    public void awaitPrograms(LabOptions.Progress progress) {
-        progress.say("booting Debian in VM " + name + ", which takes a minute or more");
-        var deadline = System.nanoTime() + BOOT.toNanos();
-        for (var program :
-                List.<Map.Entry<String, Door>>of(
-                        Map.entry("nginx", guest -> WebClient.https(guest, Page.SMALL)),
+    public void awaitServices(LabOptions.ProgressListener progress) {
+        progress.report("booting Debian in VM " + name + ", which takes a minute or more");
+        var deadline = System.nanoTime() + BOOT_TIMEOUT.toNanos();
+        for (var service :
+                List.<Map.Entry<String, ServiceConnector>>of(
+                        Map.entry("nginx", guest -> WebClient.https(guest, WebPage.SMALL)),
                         Map.entry("PostgreSQL", DatabaseReader::new),
-                        Map.entry("Samba", Command::copyToShare),
-                        Map.entry("OpenSSH", Command::login))) {
-            await(program.getKey(), program.getValue(), deadline);
-            progress.say(program.getKey() + " is up");
+                        Map.entry("Samba", CommandClient::copyToShare),
+                        Map.entry("OpenSSH", CommandClient::login))) {
+            awaitService(service.getKey(), service.getValue(), deadline);
+            progress.report(service.getKey() + " is up");
         }
     }
 
-    private void await(String program, Door door, long deadline) {
+    private void awaitService(String service, ServiceConnector connector, long deadline) {
         while (true) {
-            try (var client = door.open(this)) {
-                if (client.ask(1)) {
+            try (var client = connector.open(this)) {
+                if (client.exchange(1)) {
                     return;
                 }
                 throw new IOException("unexpected reply");
@@ -98,11 +98,11 @@ public record DebianGuest(String name, String address, Path files) {
                 if (System.nanoTime() > deadline) {
                     throw new LabException(
                             "%s in VM %s did not respond within %d min; last error: %s"
-                                    .formatted(program, name, BOOT.toMinutes(), e.getMessage()),
+                                    .formatted(service, name, BOOT_TIMEOUT.toMinutes(), e.getMessage()),
                             e);
                 }
             }
-            sleep(LOOK);
+            sleep(POLL_INTERVAL);
         }
     }
 
@@ -116,7 +116,7 @@ public record DebianGuest(String name, String address, Path files) {
     }
 
     /** A file of 8 MB, for clients to copy to the guest. */
-    Path parcel() {
-        return files.resolve("parcel");
+    Path fileToUpload() {
+        return imageDirectory.resolve("parcel");
     }
 }

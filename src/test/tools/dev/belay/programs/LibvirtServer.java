@@ -13,29 +13,29 @@ import java.util.stream.Stream;
 
 /** A lab server that has its own Debian system with libvirt, as its administrator uses it. */
 public record LibvirtServer(Lab lab, String name) {
-    private static final Duration LIMIT = Duration.ofMinutes(4);
+    private static final Duration TIMEOUT = Duration.ofMinutes(4);
     private static final String SCRIPT =
             Path.of(System.getProperty("belay.root", "../.."), "src/test/resources/libvirt-host.sh")
                     .toAbsolutePath()
                     .normalize()
                     .toString();
 
-    public static LabOptions in(LabOptions options) {
-        return options.withProgram(
+    public static LabOptions withLibvirt(LabOptions options) {
+        return options.withNodeCommand(
                 Stream.concat(
                                 Stream.of(
                                         "bash",
                                         "-c",
                                         "config=${*: -1}; [[ $config == */witness/* ]] || set -- \"$0\" \"${config%/*}\" \"$@\"; exec \"$@\"",
                                         SCRIPT),
-                                LabOptions.realNode().stream())
+                                LabOptions.defaultNodeCommand().stream())
                         .toList());
     }
 
-    public Tool.Result attempt(String script) {
-        var directory = lab.folder().resolve(name).toString();
+    public Tool.Result tryRun(String script) {
+        var directory = lab.directory().resolve(name).toString();
         return Tool.run(
-                LIMIT,
+                TIMEOUT,
                 List.of(
                         "sh",
                         "-c",
@@ -45,19 +45,19 @@ public record LibvirtServer(Lab lab, String name) {
     }
 
     public String run(String script) {
-        var result = attempt(script);
-        if (!result.ok()) {
+        var result = tryRun(script);
+        if (!result.isSuccess()) {
             throw new LabException(script + " failed on " + name + ": " + result.output());
         }
         return result.output().strip();
     }
 
     /** Returns the shell command for {@code belay} on this server. */
-    public String belay(String words) {
-        var node = lab.program();
-        return node.subList(node.indexOf(SCRIPT) + 1, node.indexOf("node")).stream()
-                .map(Tool::word)
-                .collect(Collectors.joining(" ", "BELAY_API=" + lab.api(name) + " ", " " + words));
+    public String belayCommand(String args) {
+        var nodeCommand = lab.nodeCommand();
+        return nodeCommand.subList(nodeCommand.indexOf(SCRIPT) + 1, nodeCommand.indexOf("node")).stream()
+                .map(Tool::shellQuote)
+                .collect(Collectors.joining(" ", "BELAY_API=" + lab.api(name) + " ", " " + args));
     }
 
     /**
@@ -78,7 +78,7 @@ public record LibvirtServer(Lab lab, String name) {
                   --boot 'kernel=%1$s/vmlinuz,initrd=%1$s/initrd,kernel_args="%5$s belay.shell=10 belay.name=%2$s belay.ip=%6$s/24"'
                 """
                         .formatted(
-                                lab.sharedFolder(),
+                                lab.sharedDirectory(),
                                 vm,
                                 disk,
                                 options,

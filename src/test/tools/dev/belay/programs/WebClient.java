@@ -1,6 +1,6 @@
 package dev.belay.programs;
 
-import dev.belay.lab.Conversation;
+import dev.belay.lab.GuestConnection;
 import dev.belay.lab.SteadyClient;
 import java.io.BufferedInputStream;
 import java.io.EOFException;
@@ -24,31 +24,31 @@ import javax.net.ssl.TrustManagerFactory;
  * One connection to the guest's web server, on which a page is asked for over and over. Java's own
  * client would connect again without a word when the connection is lost.
  */
-public final class WebClient implements Conversation {
-    private static final int HTTP = 80;
-    private static final int HTTPS = 443;
-    private static final int MOST_HEADERS = 100;
+public final class WebClient implements GuestConnection {
+    private static final int HTTP_PORT = 80;
+    private static final int HTTPS_PORT = 443;
+    private static final int MAX_HEADERS = 100;
 
     private final Socket socket;
     private final InputStream in;
-    private final Page page;
+    private final WebPage page;
 
-    private WebClient(Socket socket, Page page) throws IOException {
+    private WebClient(Socket socket, WebPage page) throws IOException {
         this.socket = socket;
         this.page = page;
         in = new BufferedInputStream(socket.getInputStream());
     }
 
-    public static WebClient http(DebianGuest guest, Page page) throws IOException {
-        return http(guest, page, SteadyClient.LONGEST_WAIT);
+    public static WebClient http(DebianGuest guest, WebPage page) throws IOException {
+        return http(guest, page, SteadyClient.REPLY_TIMEOUT);
     }
 
     /**
-     * @param patience for the connection, and for each reply
+     * @param timeout for the connection, and for each reply
      */
-    public static WebClient http(DebianGuest guest, Page page, Duration patience)
+    public static WebClient http(DebianGuest guest, WebPage page, Duration timeout)
             throws IOException {
-        var socket = connected(guest, HTTP, patience);
+        var socket = connect(guest, HTTP_PORT, timeout);
         try {
             return new WebClient(socket, page);
         } catch (IOException e) {
@@ -57,36 +57,36 @@ public final class WebClient implements Conversation {
         }
     }
 
-    public static WebClient https(DebianGuest guest, Page page) throws IOException {
-        return https(guest, page, SteadyClient.LONGEST_WAIT);
+    public static WebClient https(DebianGuest guest, WebPage page) throws IOException {
+        return https(guest, page, SteadyClient.REPLY_TIMEOUT);
     }
 
     /**
-     * @param patience for the connection, and for each reply
+     * @param timeout for the connection, and for each reply
      */
-    public static WebClient https(DebianGuest guest, Page page, Duration patience)
+    public static WebClient https(DebianGuest guest, WebPage page, Duration timeout)
             throws IOException {
-        var socket = connected(guest, HTTPS, patience);
+        var socket = connect(guest, HTTPS_PORT, timeout);
         try {
-            var secured =
+            var tlsSocket =
                     (SSLSocket)
-                            trusting(guest.files().resolve("certificate"))
+                            newTlsContext(guest.imageDirectory().resolve("certificate"))
                                     .getSocketFactory()
-                                    .createSocket(socket, guest.address(), HTTPS, true);
-            secured.startHandshake();
-            return new WebClient(secured, page);
+                                    .createSocket(socket, guest.address(), HTTPS_PORT, true);
+            tlsSocket.startHandshake();
+            return new WebClient(tlsSocket, page);
         } catch (IOException e) {
             socket.close();
             throw e;
         }
     }
 
-    private static Socket connected(DebianGuest guest, int port, Duration patience)
+    private static Socket connect(DebianGuest guest, int port, Duration timeout)
             throws IOException {
         var socket = new Socket();
         try {
-            socket.connect(new InetSocketAddress(guest.address(), port), (int) patience.toMillis());
-            socket.setSoTimeout((int) patience.toMillis());
+            socket.connect(new InetSocketAddress(guest.address(), port), (int) timeout.toMillis());
+            socket.setSoTimeout((int) timeout.toMillis());
             socket.setTcpNoDelay(true);
             return socket;
         } catch (IOException e) {
@@ -99,16 +99,16 @@ public final class WebClient implements Conversation {
      * A context of its own for each connection: with a common one, all but the first would resume
      * its session.
      */
-    private static SSLContext trusting(Path certificate) throws IOException {
+    private static SSLContext newTlsContext(Path certificate) throws IOException {
         try (var file = Files.newInputStream(certificate)) {
-            var known = KeyStore.getInstance(KeyStore.getDefaultType());
-            known.load(null, null);
-            known.setCertificateEntry(
+            var trustStore = KeyStore.getInstance(KeyStore.getDefaultType());
+            trustStore.load(null, null);
+            trustStore.setCertificateEntry(
                     "guest", CertificateFactory.getInstance("X.509").generateCertificate(file));
-            var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-            trust.init(known);
+            var trustManagerFactory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+            trustManagerFactory.init(trustStore);
             var context = SSLContext.getInstance("TLS");
-            context.init(null, trust.getTrustManagers(), null);
+            context.init(null, trustManagerFactory.getTrustManagers(), null);
             return context;
         } catch (GeneralSecurityException e) {
             throw new IOException("cannot load certificate " + certificate + ": " + e, e);
@@ -116,8 +116,8 @@ public final class WebClient implements Conversation {
     }
 
     @Override
-    public boolean ask(long number) throws IOException {
-        return page.is(get(page.path()));
+    public boolean exchange(long number) throws IOException {
+        return page.matches(get(page.path()));
     }
 
     /**
@@ -131,10 +131,10 @@ public final class WebClient implements Conversation {
                         "GET /%s HTTP/1.1\r\nHost: belay\r\n\r\n"
                                 .formatted(path)
                                 .getBytes(StandardCharsets.US_ASCII));
-        var status = line();
+        var status = readLine();
         var length = 0;
-        for (int headers = 0; headers < MOST_HEADERS; headers++) {
-            var header = line().toLowerCase(Locale.ROOT);
+        for (int headers = 0; headers < MAX_HEADERS; headers++) {
+            var header = readLine().toLowerCase(Locale.ROOT);
             if (header.isEmpty()) {
                 var content = in.readNBytes(length);
                 if (!status.startsWith("HTTP/1.1 200 ")) {
@@ -146,10 +146,10 @@ public final class WebClient implements Conversation {
                 length = Integer.parseInt(header.substring(header.indexOf(':') + 1).strip());
             }
         }
-        throw new IOException("the response has more than " + MOST_HEADERS + " headers");
+        throw new IOException("the response has more than " + MAX_HEADERS + " headers");
     }
 
-    private String line() throws IOException {
+    private String readLine() throws IOException {
         var line = new StringBuilder();
         for (int next = in.read(); next != '\n'; next = in.read()) {
             if (next < 0) {

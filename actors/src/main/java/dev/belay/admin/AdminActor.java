@@ -5,7 +5,7 @@ import dev.belay.cluster.NodeVersions;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.server.ServerInput;
@@ -36,105 +36,105 @@ public final class AdminActor {
     /** Commands never leave their node. */
     public sealed interface Command {}
 
-    public record ToVm(VmName vm, VmInput.Request input, Asked by, ActorRef<Reply<VmState>> replyTo)
+    public record ToVm(VmName vm, VmInput.Request input, RequestAudited audit, ActorRef<Reply<VmState>> replyTo)
             implements Command {}
 
-    public record ShowVm(VmName vm, ActorRef<VmEntity.Shown> replyTo) implements Command {}
+    public record GetVmState(VmName vm, ActorRef<VmEntity.CurrentState> replyTo) implements Command {}
 
     public record ToServer(
             ServerName server,
             ServerInput.Request input,
-            Asked by,
+            RequestAudited audit,
             ActorRef<Reply<ServerState>> replyTo)
             implements Command {}
 
     public record ToCluster(
-            ClusterInput.Request input, Asked by, ActorRef<Reply<ClusterState>> replyTo)
+            ClusterInput.Request input, RequestAudited audit, ActorRef<Reply<ClusterState>> replyTo)
             implements Command {}
 
     public record ToSingleton<I, S>(
             Singleton<I, ?, S> singleton, SingletonEntity.Request<I, S> request)
             implements Command {}
 
-    public record QueryServer(ServerName server, ServerNode.Message question) implements Command {}
+    public record QueryServer(ServerName server, ServerNode.Message query) implements Command {}
 
     private final ClusterSharding sharding;
     private final NodeVersions versions;
-    private final ToIntFunction<Object> neededVersion;
-    private final BiConsumer<ServerName, ServerNode.Message> servers;
+    private final ToIntFunction<Object> requiredVersion;
+    private final BiConsumer<ServerName, ServerNode.Message> sendToServer;
 
     private AdminActor(
             ClusterSharding sharding,
             NodeVersions versions,
-            ToIntFunction<Object> neededVersion,
-            BiConsumer<ServerName, ServerNode.Message> servers) {
+            ToIntFunction<Object> requiredVersion,
+            BiConsumer<ServerName, ServerNode.Message> sendToServer) {
         this.sharding = sharding;
         this.versions = versions;
-        this.neededVersion = neededVersion;
-        this.servers = servers;
+        this.requiredVersion = requiredVersion;
+        this.sendToServer = sendToServer;
     }
 
     /**
-     * @param neededVersion the first cluster version that understands an input
+     * @param requiredVersion the first cluster version that understands an input
      */
     public static Behavior<Command> create(
             NodeVersions versions,
-            ToIntFunction<Object> neededVersion,
-            BiConsumer<ServerName, ServerNode.Message> servers) {
+            ToIntFunction<Object> requiredVersion,
+            BiConsumer<ServerName, ServerNode.Message> sendToServer) {
         return Behaviors.supervise(
                         Behaviors.<Command>setup(context ->
                                 Behaviors.receiveMessage(
                                         new AdminActor(
                                                         ClusterSharding.get(context.getSystem()),
                                                         versions,
-                                                        neededVersion,
-                                                        servers)
+                                                        requiredVersion,
+                                                        sendToServer)
                                                 ::forward)))
                 .onFailure(SupervisorStrategy.resume());
     }
 
     private Behavior<Command> forward(Command command) {
         // Nodes of the first cluster version do not understand who made a request.
-        boolean signs = versions.cluster() > ClusterVersion.FIRST;
+        boolean includeAudit = versions.clusterVersion() > ClusterVersion.FIRST;
         switch (command) {
-            case ToVm(var vm, var input, var by, var replyTo) when admits(input, replyTo) -> {
+            case ToVm(var vm, var input, var audit, var replyTo) when acceptOrReject(input, replyTo) -> {
                 var request = new VmEntity.Request(input, replyTo);
                 sharding.entityRefFor(VmEntity.KEY, vm.value())
-                        .tell(signs ? new VmEntity.Signed(by, request) : request);
+                        .tell(includeAudit ? new VmEntity.AuditedRequest(audit, request) : request);
             }
-            case ToServer(var server, var input, var by, var replyTo)
-                    when admits(input, replyTo) -> {
+            case ToServer(var server, var input, var audit, var replyTo)
+                    when acceptOrReject(input, replyTo) -> {
                 var request = new ServerEntity.Request(input, replyTo);
                 sharding.entityRefFor(ServerEntity.KEY, server.value())
-                        .tell(signs ? new ServerEntity.Signed(by, request) : request);
+                        .tell(includeAudit ? new ServerEntity.AuditedRequest(audit, request) : request);
             }
-            case ToCluster(var input, var by, var replyTo) when admits(input, replyTo) -> {
+            case ToCluster(var input, var audit, var replyTo) when acceptOrReject(input, replyTo) -> {
                 var request = new ClusterEntity.Request(input, replyTo);
                 sharding.entityRefFor(ClusterEntity.KEY, ClusterEntity.ID)
-                        .tell(signs ? new ClusterEntity.Signed(by, request) : request);
+                        .tell(includeAudit ? new ClusterEntity.AuditedRequest(audit, request) : request);
             }
             case ToSingleton<?, ?>(var singleton, var request)
-                    when isFounding(singleton) || admits(request.input(), request.replyTo()) ->
+                    when isMemberListOfNewCluster(singleton) || acceptOrReject(request.input(), request.replyTo()) ->
                     sharding.entityRefFor(SingletonEntity.key(singleton.region()), singleton.id())
                             .tell(request);
             case ToVm _, ToServer _, ToCluster _, ToSingleton<?, ?> _ -> {} // Refused.
-            case ShowVm(var vm, var replyTo) ->
+            case GetVmState(var vm, var replyTo) ->
                     sharding.entityRefFor(VmEntity.KEY, vm.value())
-                            .tell(new VmEntity.Show(replyTo));
-            case QueryServer(var server, var question) -> servers.accept(server, question);
+                            .tell(new VmEntity.GetState(replyTo));
+            case QueryServer(var server, var query) -> sendToServer.accept(server, query);
         }
         return Behaviors.same();
     }
 
     /** A new cluster is at the first version for a moment; the member list itself explains that. */
-    private boolean isFounding(Singleton<?, ?, ?> singleton) {
-        return singleton.equals(Singletons.MEMBERS) && versions.cluster() == ClusterVersion.FIRST;
+    private boolean isMemberListOfNewCluster(Singleton<?, ?, ?> singleton) {
+        return singleton.equals(Singletons.MEMBERS) && versions.clusterVersion() == ClusterVersion.FIRST;
     }
 
     /** Replies with a refusal if the cluster version does not allow the input. */
-    private <S> boolean admits(Object input, ActorRef<Reply<S>> replyTo) {
-        var refusal = versions.refusal(neededVersion.applyAsInt(input));
-        refusal.ifPresent(why -> replyTo.tell(Reply.conflict(why)));
+    private <S> boolean acceptOrReject(Object input, ActorRef<Reply<S>> replyTo) {
+        var refusal = versions.refusalReason(requiredVersion.applyAsInt(input));
+        refusal.ifPresent(reason -> replyTo.tell(Reply.conflict(reason)));
         return refusal.isEmpty();
     }
 }

@@ -35,7 +35,7 @@ public interface ClusterReader {
     boolean isCurrent();
 
     /** Grows with every change of what this node knows. */
-    long changes();
+    long changeCount();
 
     Readiness readiness();
 
@@ -43,5 +43,5 @@ public interface ClusterReader {
     int version();
 
     /** Returns why the cluster cannot use what came with a version yet; empty: it can. */
-    Optional<String> versionRefusal(int needed);
+    Optional<String> versionRefusal(int requiredVersion);
 }

@@ -2,7 +2,7 @@ package dev.belay.admin;
 
 import dev.belay.decision.Singleton;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.server.ServerInput;
@@ -24,20 +24,20 @@ public interface EntityRequests {
      * @param current whether the entity answered and the journal has a leader. Otherwise other
      *     nodes may have decided more since: this one may be cut off from them
      */
-    record Shown(VmState state, boolean current) {}
+    record VmLookup(VmState state, boolean current) {}
 
-    CompletionStage<Shown> show(VmName vm);
+    CompletionStage<VmLookup> lookUp(VmName vm);
 
-    CompletionStage<Reply<VmState>> request(VmName vm, VmInput.Request request, Asked by);
+    CompletionStage<Reply<VmState>> request(VmName vm, VmInput.Request request, RequestAudited audit);
 
     CompletionStage<Reply<NodeInfo>> request(
-            ServerName server, ServerInput.Request request, Asked by);
+            ServerName server, ServerInput.Request request, RequestAudited audit);
 
-    CompletionStage<Reply<ClusterState>> request(ClusterInput.Request request, Asked by);
+    CompletionStage<Reply<ClusterState>> request(ClusterInput.Request request, RequestAudited audit);
 
     /**
-     * @param by who made the request; empty: Belay itself
+     * @param audit who made the request; empty: Belay itself
      */
     <I, S> CompletionStage<Reply<S>> request(
-            Singleton<I, ?, S> singleton, I input, Optional<Asked> by);
+            Singleton<I, ?, S> singleton, I input, Optional<RequestAudited> audit);
 }

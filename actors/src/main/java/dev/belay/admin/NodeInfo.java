@@ -20,7 +20,7 @@ import java.util.Optional;
  * @param openToAll whether its API answers anybody who reaches it, without a token; empty: not
  *     known
  * @param cutOffFrom nodes that it does not hear, or that do not hear it, though others hear both
- * @param fenceAgentTrouble why its fence agent would fail if the node that answers called it now;
+ * @param fenceAgentError why its fence agent would fail if the node that answers called it now;
  *     empty: it has none, or it works as far as that is known
  */
 public record NodeInfo(
@@ -36,9 +36,9 @@ public record NodeInfo(
         Optional<Duration> clockAhead,
         Optional<Boolean> openToAll,
         List<ServerName> cutOffFrom,
-        Optional<String> fenceAgentTrouble) {
+        Optional<String> fenceAgentError) {
     /** The same node, as if only these ran there. */
-    public NodeInfo withVms(List<VmName> some) {
+    public NodeInfo withVms(List<VmName> newVms) {
         return new NodeInfo(
                 name,
                 role,
@@ -48,10 +48,10 @@ public record NodeInfo(
                 reachable,
                 state,
                 server,
-                some,
+                newVms,
                 clockAhead,
                 openToAll,
                 cutOffFrom,
-                fenceAgentTrouble);
+                fenceAgentError);
     }
 }

@@ -28,15 +28,15 @@ import java.util.UUID;
  */
 public final class BackupHistory {
     /** The list has to fit into one message. Older backups without a manifest are never removed. */
-    private static final int MAX_RECORDED = 500;
+    private static final int MAX_RECORDED_BACKUPS = 500;
 
     private String clusterId = "";
     private final Map<VmName, String> vmIds = new HashMap<>();
     private final BackupOwners owners = new BackupOwners();
     private final Map<VmName, List<String>> restoredImages = new HashMap<>();
-    private final Map<VmName, Vm> beforeRevert = new HashMap<>();
-    private final Map<VmName, Deque<String>> scheduled = new HashMap<>();
-    private final Map<String, SequencedMap<ServerName, StoredBackup>> latest = new HashMap<>();
+    private final Map<VmName, Vm> vmsBeforeRevert = new HashMap<>();
+    private final Map<VmName, Deque<String>> scheduledBackups = new HashMap<>();
+    private final Map<String, SequencedMap<ServerName, StoredBackup>> latestBackupsByTarget = new HashMap<>();
 
     /** Takes every entry of the journal, in order. */
     public synchronized void apply(JournalFeed.Entry entry) {
@@ -47,9 +47,9 @@ public final class BackupHistory {
             case VmEvent.VmCreated created -> {
                 var vm = created.spec().name();
                 // Manifests store these IDs, so their derivation must never change.
-                var id = "%s %d %s".formatted(vm.value(), entry.offset(), created.at());
-                clusterId = clusterId.isEmpty() ? uuid("cluster " + id) : clusterId;
-                var vmId = uuid(clusterId + " " + id);
+                var idSeed = "%s %d %s".formatted(vm.value(), entry.offset(), created.at());
+                clusterId = clusterId.isEmpty() ? uuid("cluster " + idSeed) : clusterId;
+                var vmId = uuid(clusterId + " " + idSeed);
                 vmIds.put(vm, vmId);
                 owners.create(vmId, created.spec());
                 // Retention continues the series of the backup that these images are in.
@@ -60,13 +60,13 @@ public final class BackupHistory {
                                 .files()
                                 .filter(file -> source.filter(file::startsWith).isPresent())
                                 .toList());
-                scheduled.remove(vm);
-                beforeRevert.remove(vm);
+                scheduledBackups.remove(vm);
+                vmsBeforeRevert.remove(vm);
             }
-            case BackupPlanEvent.BackupTried(_, var vm, var tried) ->
-                    tried.folder().ifPresent(folder -> record(vm, folder));
+            case BackupPlanEvent.BackupTried(_, var vm, var attempt) ->
+                    attempt.directory().ifPresent(directory -> recordScheduledBackup(vm, directory));
             case BackupPlanEvent.BackupStored(_, _, var backup) ->
-                    latest.computeIfAbsent(parent(backup.folder()), _ -> new LinkedHashMap<>())
+                    latestBackupsByTarget.computeIfAbsent(parent(backup.directory()), _ -> new LinkedHashMap<>())
                             .putLast(backup.server(), backup);
             default -> {}
         }
@@ -74,11 +74,11 @@ public final class BackupHistory {
 
     /** Takes every change of a VM's state, after its entry. */
     public synchronized void apply(VmState before, VmEvent event, VmState after) {
-        if (before instanceof VmState.Present old) {
-            var spec = (after instanceof VmState.Present now ? now : old).vm().spec();
+        if (before instanceof VmState.Present previous) {
+            var spec = (after instanceof VmState.Present current ? current : previous).vm().spec();
             owners.apply(spec, event);
-            if (event instanceof VmEvent.VmReverted && old.vm().past().ran()) {
-                beforeRevert.put(spec.name(), old.vm());
+            if (event instanceof VmEvent.VmReverted && previous.vm().diskHistory().hasRun()) {
+                vmsBeforeRevert.put(spec.name(), previous.vm());
             }
         }
     }
@@ -88,49 +88,49 @@ public final class BackupHistory {
     }
 
     /** Returns the VM as it was before the last revert that replaced disks it had run from. */
-    public synchronized Optional<Vm> beforeRevert(VmName vm) {
-        return Optional.ofNullable(beforeRevert.get(vm));
+    public synchronized Optional<Vm> vmBeforeRevert(VmName vm) {
+        return Optional.ofNullable(vmsBeforeRevert.get(vm));
     }
 
     public boolean hasBackup(VmName vm) {
-        return owners.of(vm).filter(owner -> !owner.targets().isEmpty()).isPresent();
+        return owners.findByName(vm).filter(owner -> !owner.targets().isEmpty()).isPresent();
     }
 
-    private void record(VmName vm, String folder) {
-        var folders = scheduled.computeIfAbsent(vm, _ -> new ArrayDeque<>());
-        folders.add(folder);
-        if (folders.size() > MAX_RECORDED) {
-            folders.remove();
+    private void recordScheduledBackup(VmName vm, String directory) {
+        var directories = scheduledBackups.computeIfAbsent(vm, _ -> new ArrayDeque<>());
+        directories.add(directory);
+        if (directories.size() > MAX_RECORDED_BACKUPS) {
+            directories.remove();
         }
     }
 
     /**
-     * Returns the history for a new backup in {@code folder}; empty if this node has not read of
+     * Returns the history for a new backup in {@code directory}; empty if this node has not read of
      * the VM yet.
      */
-    public synchronized Optional<BackupContext> of(
-            VmSpec vm, String folder, BackupOptions options) {
-        var target = parent(folder);
+    public synchronized Optional<BackupContext> contextFor(
+            VmSpec spec, String directory, BackupOptions options) {
+        var target = parent(directory);
         boolean isScheduled = options.series().equals(BackupOptions.DAILY.series());
-        var recorded =
-                scheduled.getOrDefault(vm.name(), new ArrayDeque<>()).stream()
-                        .filter(old -> isScheduled && parent(old).equals(target))
-                        .map(old -> old.substring(old.lastIndexOf('/') + 1))
+        var recordedNames =
+                scheduledBackups.getOrDefault(spec.name(), new ArrayDeque<>()).stream()
+                        .filter(path -> isScheduled && parent(path).equals(target))
+                        .map(path -> path.substring(path.lastIndexOf('/') + 1))
                         .toList();
-        var previous = List.copyOf(latest.getOrDefault(target, new LinkedHashMap<>()).values());
-        return Optional.ofNullable(vmIds.get(vm.name()))
+        var previousBackups = List.copyOf(latestBackupsByTarget.getOrDefault(target, new LinkedHashMap<>()).values());
+        return Optional.ofNullable(vmIds.get(spec.name()))
                 .map(id ->
                         new BackupContext(
                                 clusterId,
                                 id,
                                 options,
-                                restoredImages.getOrDefault(vm.name(), List.of()),
-                                recorded,
-                                previous));
+                                restoredImages.getOrDefault(spec.name(), List.of()),
+                                recordedNames,
+                                previousBackups));
     }
 
-    private static String parent(String folder) {
-        return String.valueOf(Path.of(folder).normalize().getParent());
+    private static String parent(String directory) {
+        return String.valueOf(Path.of(directory).normalize().getParent());
     }
 
     private static String uuid(String text) {

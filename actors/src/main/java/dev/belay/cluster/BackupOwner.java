@@ -20,7 +20,7 @@ import java.util.Optional;
 public record BackupOwner(
         VmSpec spec,
         List<String> vmIds,
-        Optional<Instant> deleted,
+        Optional<Instant> deletedAt,
         List<String> targets,
         Map<String, List<String>> backups,
         List<SnapshotRecord> snapshots) {
@@ -34,8 +34,8 @@ public record BackupOwner(
 
     /** Returns the disks that the VM has gained since a backup, as far as the log shows. */
     public List<String> disksNotIn(String directory) {
-        var now = BackupSources.diskNames(spec);
-        var saved = backups.getOrDefault(directory, now);
-        return now.stream().filter(disk -> !saved.contains(disk)).toList();
+        var currentDisks = BackupSources.diskNames(spec);
+        var savedDisks = backups.getOrDefault(directory, currentDisks);
+        return currentDisks.stream().filter(disk -> !savedDisks.contains(disk)).toList();
     }
 }

@@ -4,7 +4,7 @@ import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.model.Adopted;
+import dev.belay.model.AdoptedDomain;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import java.nio.file.Path;
@@ -24,7 +24,7 @@ public final class BackupOwners {
     private final Map<String, Generation> byId = new HashMap<>();
 
     /** Whose backup each schedule last made, or for whom it was set. */
-    private final Map<VmName, Generation> scheduledFor = new HashMap<>();
+    private final Map<VmName, Generation> scheduleOwners = new HashMap<>();
 
     /** One VM from its creation to its deletion. */
     private static final class Generation {
@@ -47,91 +47,91 @@ public final class BackupOwners {
     }
 
     synchronized void create(String id, VmSpec spec) {
-        var created = new Generation(id, spec);
-        var source = BackupSources.restoredFrom(spec).map(BackupOwners::name);
-        var domain = spec.adopted().map(Adopted::uuid);
-        for (var earlier : named(spec.name())) {
-            if (source.filter(earlier.identity.backups::containsKey).isPresent()
+        var generation = new Generation(id, spec);
+        var source = BackupSources.restoredFrom(spec).map(BackupOwners::baseName);
+        var domain = spec.adopted().map(AdoptedDomain::uuid);
+        for (var predecessor : generationsNamed(spec.name())) {
+            if (source.filter(predecessor.identity.backups::containsKey).isPresent()
                     || (domain.isPresent()
-                            && domain.equals(earlier.spec.adopted().map(Adopted::uuid)))) {
-                created.identity = earlier.identity;
+                            && domain.equals(predecessor.spec.adopted().map(AdoptedDomain::uuid)))) {
+                generation.identity = predecessor.identity;
             }
         }
-        byName.computeIfAbsent(spec.name(), _ -> new ArrayList<>()).add(created);
-        byId.put(id, created);
+        byName.computeIfAbsent(spec.name(), _ -> new ArrayList<>()).add(generation);
+        byId.put(id, generation);
     }
 
     /** Takes an event of an existing VM, with the specification that the VM has afterward. */
     synchronized void apply(VmSpec spec, VmEvent event) {
-        var vm = named(spec.name()).getLast();
+        var vm = generationsNamed(spec.name()).getLast();
         vm.spec = spec;
         if (event instanceof VmEvent.VmDeleted deleted) {
             vm.deletion = Optional.of(deleted);
-        } else if (event instanceof VmEvent.DisksInherited(_, var disks, var from)
-                && from.isEmpty()) {
-            named(spec.name()).stream()
-                    .filter(earlier ->
-                            earlier.deletion.orElse(null) instanceof VmEvent.VmDeleted(_, var last)
-                                    && !disks.last().isAfter(last))
+        } else if (event instanceof VmEvent.DisksInherited(_, var disks, var sourceVm)
+                && sourceVm.isEmpty()) {
+            generationsNamed(spec.name()).stream()
+                    .filter(predecessor ->
+                            predecessor.deletion.orElse(null) instanceof VmEvent.VmDeleted(_, var lastEpoch)
+                                    && !disks.lastEpoch().isAfter(lastEpoch))
                     .findFirst()
-                    .ifPresent(earlier -> vm.identity = earlier.identity);
+                    .ifPresent(predecessor -> vm.identity = predecessor.identity);
         }
     }
 
     synchronized void apply(BackupPlanEvent event) {
         switch (event) {
             case BackupPlanEvent.BackupsPlanned(_, var name, _) ->
-                    latest(name).ifPresent(vm -> scheduledFor.put(name, vm));
-            case BackupPlanEvent.BackupTried(_, var name, var tried) ->
-                    latest(name)
-                            .filter(_ -> tried.folder().isPresent())
-                            .ifPresent(vm -> scheduledFor.put(name, vm));
+                    latestGeneration(name).ifPresent(vm -> scheduleOwners.put(name, vm));
+            case BackupPlanEvent.BackupTried(_, var name, var attempt) ->
+                    latestGeneration(name)
+                            .filter(_ -> attempt.directory().isPresent())
+                            .ifPresent(vm -> scheduleOwners.put(name, vm));
             case BackupPlanEvent.BackupStored(_, var name, var backup) ->
-                    latest(name)
+                    latestGeneration(name)
                             .ifPresent(vm -> {
-                                store(vm, backup.folder());
+                                add(vm, backup.directory());
                                 backup.removed().forEach(vm.identity.backups::remove);
                             });
-            case BackupPlanEvent.SnapshotEvent step ->
-                    find(step.snapshot().vmId()).ifPresent(vm -> store(vm, step.snapshot()));
-            case BackupPlanEvent.BackupRemoved(_, _, var id, var name, var folder) ->
-                    find(id).ifPresent(vm -> remove(vm.identity, name, folder));
+            case BackupPlanEvent.SnapshotEvent snapshotEvent ->
+                    findGeneration(snapshotEvent.snapshot().vmId()).ifPresent(vm -> add(vm, snapshotEvent.snapshot()));
+            case BackupPlanEvent.BackupRemoved(_, _, var id, var name, var directory) ->
+                    findGeneration(id).ifPresent(vm -> remove(vm.identity, name, directory));
         }
     }
 
-    private static void store(Generation vm, String folder) {
-        vm.identity.targets.add(String.valueOf(Path.of(folder).normalize().getParent()));
-        vm.identity.backups.putIfAbsent(name(folder), BackupSources.diskNames(vm.spec));
+    private static void add(Generation vm, String directory) {
+        vm.identity.targets.add(String.valueOf(Path.of(directory).normalize().getParent()));
+        vm.identity.backups.putIfAbsent(baseName(directory), BackupSources.diskNames(vm.spec));
     }
 
-    private static void store(Generation vm, SnapshotRecord snapshot) {
+    private static void add(Generation vm, SnapshotRecord snapshot) {
         vm.identity.snapshots = snapshot.appliedTo(vm.identity.snapshots);
-        if (!snapshot.folder().isEmpty()) {
-            store(vm, snapshot.folder());
+        if (!snapshot.directory().isEmpty()) {
+            add(vm, snapshot.directory());
         }
     }
 
-    private static void remove(Identity identity, String name, String folder) {
-        identity.backups.remove(name(folder));
+    private static void remove(Identity identity, String name, String directory) {
+        identity.backups.remove(baseName(directory));
         identity.snapshots =
-                identity.snapshots.stream().filter(old -> !old.isReplacedBy(name, folder)).toList();
+                identity.snapshots.stream().filter(snapshot -> !snapshot.isReplacedBy(name, directory)).toList();
     }
 
     /** Returns the owner that has this name, or had it last. */
-    public synchronized Optional<BackupOwner> of(VmName name) {
-        return latest(name).map(this::owner);
+    public synchronized Optional<BackupOwner> findByName(VmName name) {
+        return latestGeneration(name).map(this::toOwner);
     }
 
-    public synchronized Optional<BackupOwner> withId(String vmId) {
-        return find(vmId).map(this::owner);
+    public synchronized Optional<BackupOwner> findById(String vmId) {
+        return findGeneration(vmId).map(this::toOwner);
     }
 
     /** Returns the owners that have backups or snapshots, including deleted ones. */
-    public synchronized List<BackupOwner> all() {
+    public synchronized List<BackupOwner> ownersWithBackups() {
         var owners = new HashMap<Identity, BackupOwner>();
         for (var vm : byId.values()) {
             if (!vm.identity.backups.isEmpty() || !vm.identity.snapshots.isEmpty()) {
-                owners.computeIfAbsent(vm.identity, _ -> owner(vm));
+                owners.computeIfAbsent(vm.identity, _ -> toOwner(vm));
             }
         }
         return List.copyOf(owners.values());
@@ -150,15 +150,15 @@ public final class BackupOwners {
 
     /** Whether the results of the schedule under this name are those of another, deleted VM. */
     public synchronized boolean hasInheritedSchedule(VmName name) {
-        var served = scheduledFor.get(name);
-        return served != null && !served.identity.equals(named(name).getLast().identity);
+        var scheduleOwner = scheduleOwners.get(name);
+        return scheduleOwner != null && !scheduleOwner.identity.equals(generationsNamed(name).getLast().identity);
     }
 
-    private BackupOwner owner(Generation vm) {
+    private BackupOwner toOwner(Generation vm) {
         var identity = vm.identity;
         var generations =
-                named(vm.spec.name()).stream()
-                        .filter(other -> other.identity.equals(identity))
+                generationsNamed(vm.spec.name()).stream()
+                        .filter(generation -> generation.identity.equals(identity))
                         .toList();
         return new BackupOwner(
                 generations.getLast().spec,
@@ -169,19 +169,19 @@ public final class BackupOwners {
                 identity.snapshots);
     }
 
-    private List<Generation> named(VmName name) {
+    private List<Generation> generationsNamed(VmName name) {
         return byName.getOrDefault(name, List.of());
     }
 
-    private Optional<Generation> latest(VmName name) {
-        return named(name).reversed().stream().findFirst();
+    private Optional<Generation> latestGeneration(VmName name) {
+        return generationsNamed(name).reversed().stream().findFirst();
     }
 
-    private Optional<Generation> find(String vmId) {
+    private Optional<Generation> findGeneration(String vmId) {
         return Optional.ofNullable(byId.get(vmId));
     }
 
-    private static String name(String folder) {
-        return folder.substring(folder.lastIndexOf('/') + 1);
+    private static String baseName(String directory) {
+        return directory.substring(directory.lastIndexOf('/') + 1);
     }
 }

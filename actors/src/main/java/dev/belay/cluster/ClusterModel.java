@@ -4,24 +4,24 @@ import dev.belay.decision.Singleton;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.cluster.ClusterEvent;
-import dev.belay.decision.cluster.ClusterLife;
+import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
-import dev.belay.decision.cluster.Disarming;
+import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.decision.server.ServerEvent;
-import dev.belay.decision.server.ServerHistory;
+import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.Concern;
-import dev.belay.decision.status.Expiry;
-import dev.belay.decision.vm.fit.OutOfReach;
-import dev.belay.decision.vm.fit.RoomForAll;
+import dev.belay.decision.status.ValidityPeriod;
+import dev.belay.decision.vm.fit.UnreachablePairs;
+import dev.belay.decision.vm.fit.FailoverCapacity;
 import dev.belay.decision.vm.fit.StartOrder;
 import dev.belay.decision.vm.fit.VmPriority;
-import dev.belay.decision.vm.life.VmPending;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.life.VmPendingActions;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmHistory;
+import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.RunRight;
@@ -56,128 +56,128 @@ import org.slf4j.event.Level;
  */
 public final class ClusterModel implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterModel.class);
-    private static final int PAGE = 500;
+    private static final int PAGE_SIZE = 500;
     private static final Comparator<VmName> BY_NAME = Comparator.comparing(VmName::value);
 
     /**
      * A server counts as heard again only after this long, as two servers that were cut off
      * together do not come back at the same moment.
      */
-    private static final Duration TOGETHER_AGAIN = Duration.ofSeconds(5);
+    private static final Duration RECONNECT_GRACE_PERIOD = Duration.ofSeconds(5);
 
     private final JournalFeed feed;
-    private final DisarmCountdown disarm;
+    private final DisarmCountdown disarmCountdown;
     private final Map<VmName, VmState> vms = new ConcurrentHashMap<>();
 
     // Parts of the above, so that nobody has to look through all VMs.
-    private final Map<VmName, Present> present = new ConcurrentSkipListMap<>(BY_NAME);
-    private final Map<VmName, Present> active = new ConcurrentSkipListMap<>(BY_NAME);
-    private final Map<VmName, Present> claiming = new ConcurrentSkipListMap<>(BY_NAME);
+    private final Map<VmName, Present> existingVms = new ConcurrentSkipListMap<>(BY_NAME);
+    private final Map<VmName, Present> activeVms = new ConcurrentSkipListMap<>(BY_NAME);
+    private final Map<VmName, Present> vmsClaimingMemory = new ConcurrentSkipListMap<>(BY_NAME);
 
     private final Map<ServerName, ServerState> servers = new ConcurrentHashMap<>();
-    private final Map<String, Long> newest = new ConcurrentHashMap<>();
-    private final Map<VmName, Present> ordered = new ConcurrentHashMap<>();
+    private final Map<String, Long> lastSequenceNrs = new ConcurrentHashMap<>();
+    private final Map<VmName, Present> vmsWithStartOrder = new ConcurrentHashMap<>();
 
     /** VMs that started a moment ago, with the time of that start. */
-    private final Map<VmName, Instant> booting = new ConcurrentHashMap<>();
+    private final Map<VmName, Instant> bootingVms = new ConcurrentHashMap<>();
 
     private final BackupHistory backupHistory = new BackupHistory();
     private final Singletons singletons = new Singletons();
-    private final Semaphore news = new Semaphore(1);
-    private final Thread follower;
+    private final Semaphore appendSignal = new Semaphore(1);
+    private final Thread readerThread;
 
     /** Whether the last reading of the journal failed. Only the follower's thread uses this. */
-    private boolean failed;
+    private boolean lastReadFailed;
 
     /** Up to this offset all events of the journal were read here. */
-    private volatile long readTo;
+    private volatile long lastReadOffset;
 
-    private volatile ClusterState cluster = ClusterState.NEW;
+    private volatile ClusterState cluster = ClusterState.INITIAL;
 
-    private volatile Map<Accounts.Token, Expiry> tokenLifetimes = Map.of();
+    private volatile Map<Accounts.Token, ValidityPeriod> tokenLifetimes = Map.of();
 
     private volatile Set<ServerName> reachable = Set.of();
 
     /** How often something here has changed. */
-    private final AtomicLong changes = new AtomicLong();
+    private final AtomicLong changeCount = new AtomicLong();
 
-    private volatile Seen seen = new Seen(-1, ClusterView.EMPTY);
-    private volatile Seen seenByPeople = new Seen(-1, ClusterView.EMPTY);
+    private volatile CachedView cachedView = new CachedView(-1, ClusterView.EMPTY);
+    private volatile CachedView cachedDisplayView = new CachedView(-1, ClusterView.EMPTY);
 
     /** A view, and how many changes there had been when it was built. */
-    private record Seen(long changes, ClusterView view) {}
+    private record CachedView(long changeCount, ClusterView view) {}
 
     /** Since when each node has answered, on this node's clock that never jumps. */
-    private volatile Map<ServerName, TimeMark> answering = Map.of();
+    private volatile Map<ServerName, TimeMark> respondingSince = Map.of();
 
-    private volatile Map<ServerName, List<ServerName>> cut = Map.of();
-    private volatile Runnable stopListening = () -> {};
+    private volatile Map<ServerName, List<ServerName>> brokenLinks = Map.of();
+    private volatile Runnable unsubscribe = () -> {};
 
     /**
-     * @param disarm told of each disarming as it begins
+     * @param disarmCountdown told of each disarming as it begins
      */
-    public ClusterModel(JournalFeed feed, DisarmCountdown disarm) {
+    public ClusterModel(JournalFeed feed, DisarmCountdown disarmCountdown) {
         this.feed = feed;
-        this.disarm = disarm;
-        this.follower = Thread.ofVirtual().name("cluster-model").unstarted(this::follow);
+        this.disarmCountdown = disarmCountdown;
+        this.readerThread = Thread.ofVirtual().name("cluster-model").unstarted(this::followJournal);
     }
 
     public void start() {
-        stopListening = feed.onAppend(news::release);
-        follower.start();
+        unsubscribe = feed.onAppend(appendSignal::release);
+        readerThread.start();
     }
 
     @Override
     public void close() {
-        stopListening.run();
-        follower.interrupt();
+        unsubscribe.run();
+        readerThread.interrupt();
     }
 
-    private void follow() {
-        long next = 1;
+    private void followJournal() {
+        long nextOffset = 1;
         try {
             while (!Thread.currentThread().isInterrupted()) {
-                news.acquire();
-                news.drainPermits();
-                next = readFrom(next);
+                appendSignal.acquire();
+                appendSignal.drainPermits();
+                nextOffset = readFrom(nextOffset);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
-    private long readFrom(long from) throws InterruptedException {
-        long next = from;
+    private long readFrom(long fromOffset) throws InterruptedException {
+        long nextOffset = fromOffset;
         while (true) {
             try {
-                long there = feed.newestOffset();
-                var page = feed.read(next, PAGE).toCompletableFuture().get();
+                long endOffset = feed.newestOffset();
+                var page = feed.read(nextOffset, PAGE_SIZE).toCompletableFuture().get();
                 for (var entry : page) {
-                    fold(entry);
-                    next = entry.offset() + 1;
+                    applyEntry(entry);
+                    nextOffset = entry.offset() + 1;
                 }
-                failed = false;
-                readTo = Math.max(next - 1, page.isEmpty() ? there : 0);
+                lastReadFailed = false;
+                lastReadOffset = Math.max(nextOffset - 1, page.isEmpty() ? endOffset : 0);
                 // A short page need not be the last one: it has a limit in bytes, too.
-                if (page.isEmpty() || next > feed.newestOffset()) {
-                    return next;
+                if (page.isEmpty() || nextOffset > feed.newestOffset()) {
+                    return nextOffset;
                 }
             } catch (java.util.concurrent.ExecutionException e) {
                 // The first time the journal may just be about to open.
-                LOG.atLevel(failed ? Level.WARN : Level.DEBUG)
+                LOG.atLevel(lastReadFailed ? Level.WARN : Level.DEBUG)
                         .log(
                                 "could not read the cluster log from offset {}: {}",
-                                next,
+                                nextOffset,
                                 String.valueOf(e.getCause()));
-                failed = true;
+                lastReadFailed = true;
                 Thread.sleep(500);
-                news.release();
-                return next;
+                appendSignal.release();
+                return nextOffset;
             }
         }
     }
 
-    private void fold(JournalFeed.Entry entry) {
+    private void applyEntry(JournalFeed.Entry entry) {
         var id = entry.persistenceId().substring(entry.persistenceId().indexOf('|') + 1);
         try {
             backupHistory.apply(entry);
@@ -185,27 +185,27 @@ public final class ClusterModel implements AutoCloseable {
                 case VmEvent event -> {
                     var name = new VmName(id);
                     if (event instanceof VmEvent.VmStarted) {
-                        noteBoot(name, event.at());
+                        recordBoot(name, event.at());
                     }
                     var before = vm(name);
-                    var after = VmHistory.apply(before, event);
-                    keep(name, after);
+                    var after = VmEventHandler.apply(before, event);
+                    storeVm(name, after);
                     backupHistory.apply(before, event, after);
                 }
                 case ServerEvent event -> {
                     var name = new ServerName(id);
                     servers.put(
                             name,
-                            ServerHistory.apply(
-                                    servers.getOrDefault(name, ServerHistory.NEW), event));
+                            ServerEventApplier.apply(
+                                    servers.getOrDefault(name, ServerEventApplier.INITIAL_STATE), event));
                 }
                 case ClusterEvent event -> {
-                    cluster = ClusterLife.apply(cluster, event);
-                    countDisarming(event);
+                    cluster = ClusterStateMachine.apply(cluster, event);
+                    startDisarmCountdown(event);
                 }
                 case AccessEvent event -> {
                     singletons.apply(event);
-                    noteTokens(event.at());
+                    recordTokenLifetimes(event.at());
                 }
                 default -> singletons.apply(entry.event());
             }
@@ -217,55 +217,55 @@ public final class ClusterModel implements AutoCloseable {
                     e);
         }
         // Last: whoever looks at it first, and at a state then, has one that is as new.
-        newest.merge(entry.persistenceId(), entry.sequenceNr(), Math::max);
-        changes.incrementAndGet();
+        lastSequenceNrs.merge(entry.persistenceId(), entry.sequenceNr(), Math::max);
+        changeCount.incrementAndGet();
     }
 
     /** Remembers when each token was issued, which the accounts do not store. */
-    private void noteTokens(Instant at) {
-        var known = tokenLifetimes;
+    private void recordTokenLifetimes(Instant at) {
+        var previousLifetimes = tokenLifetimes;
         tokenLifetimes =
                 state(Singletons.ACCOUNTS).tokens().stream()
                         .collect(
                                 Collectors.toUnmodifiableMap(
                                         token -> token,
                                         token ->
-                                                known.getOrDefault(
+                                                previousLifetimes.getOrDefault(
                                                         token,
-                                                        new Expiry(at, token.pass().end()))));
+                                                        new ValidityPeriod(at, token.credential().expiresAt()))));
     }
 
     /** The wall clock only tells a recent start from one in the replayed history. */
-    private void noteBoot(VmName name, Instant at) {
+    private void recordBoot(VmName name, Instant at) {
         if (at.plus(StartOrder.BOOT_TIME).isAfter(Instant.now())) {
-            booting.put(name, at);
+            bootingVms.put(name, at);
             CompletableFuture.delayedExecutor(
                             StartOrder.BOOT_TIME.toMillis(), TimeUnit.MILLISECONDS)
                     .execute(() -> {
-                        booting.remove(name, at);
-                        changes.incrementAndGet();
+                        bootingVms.remove(name, at);
+                        changeCount.incrementAndGet();
                     });
         }
     }
 
-    private void keep(VmName name, VmState state) {
+    private void storeVm(VmName name, VmState state) {
         vms.put(name, state);
-        keep(
-                ordered,
+        updateIndex(
+                vmsWithStartOrder,
                 name,
                 state,
-                state instanceof Present exists && !exists.vm().spec().after().isEmpty());
-        keep(present, name, state, true);
-        keep(active, name, state, !VmPending.isAtRest(state));
-        keep(claiming, name, state, VmPriority.claim(state, Optional.empty()).isPresent());
+                state instanceof Present present && !present.vm().spec().after().isEmpty());
+        updateIndex(existingVms, name, state, true);
+        updateIndex(activeVms, name, state, !VmPendingActions.isIdle(state));
+        updateIndex(vmsClaimingMemory, name, state, VmPriority.memoryClaim(state, Optional.empty()).isPresent());
     }
 
-    private static void keep(
-            Map<VmName, Present> some, VmName name, VmState state, boolean belongs) {
-        if (belongs && state instanceof Present exists) {
-            some.put(name, exists);
+    private static void updateIndex(
+            Map<VmName, Present> index, VmName name, VmState state, boolean included) {
+        if (included && state instanceof Present present) {
+            index.put(name, present);
         } else {
-            some.remove(name);
+            index.remove(name);
         }
     }
 
@@ -273,51 +273,51 @@ public final class ClusterModel implements AutoCloseable {
      * Starts the countdown of a disarming, unless this node is no member yet: then the event may be
      * old.
      */
-    private void countDisarming(ClusterEvent event) {
-        if (event instanceof ClusterEvent.ClusterDisarmed(_, var number, var disarming)
+    private void startDisarmCountdown(ClusterEvent event) {
+        if (event instanceof ClusterEvent.ClusterDisarmed(_, var disarmNumber, var disarmPeriod)
                 && !reachable.isEmpty()) {
-            disarm.heard(number, disarming.length());
+            disarmCountdown.start(disarmNumber, disarmPeriod.duration());
         }
     }
 
     /** The number of the newest event of this persistence id that was read here; 0: none. */
-    public long newest(String persistenceId) {
-        return newest.getOrDefault(persistenceId, 0L);
+    public long lastSequenceNr(String persistenceId) {
+        return lastSequenceNrs.getOrDefault(persistenceId, 0L);
     }
 
     /** Whether all events up to that offset of the journal were read here. */
     public boolean hasRead(long offset) {
-        return readTo >= offset;
+        return lastReadOffset >= offset;
     }
 
     /**
-     * @param now nodes that this node hears
-     * @param heard nodes that this node or others on the side of the majority hear
+     * @param reachableNodes nodes that this node hears
+     * @param respondingNodes nodes that this node or others on the side of the majority hear
      */
-    public void reachable(Set<ServerName> now, Set<ServerName> heard) {
-        var since = new HashMap<ServerName, TimeMark>();
-        heard.forEach(name -> since.put(name, answering.getOrDefault(name, TimeMark.now())));
-        answering = Map.copyOf(since);
-        if (!reachable.equals(now)) {
-            reachable = Set.copyOf(now);
-            changes.incrementAndGet();
+    public void updateReachability(Set<ServerName> reachableNodes, Set<ServerName> respondingNodes) {
+        var newRespondingSince = new HashMap<ServerName, TimeMark>();
+        respondingNodes.forEach(name -> newRespondingSince.put(name, respondingSince.getOrDefault(name, TimeMark.now())));
+        respondingSince = Map.copyOf(newRespondingSince);
+        if (!reachable.equals(reachableNodes)) {
+            reachable = Set.copyOf(reachableNodes);
+            changeCount.incrementAndGet();
         }
     }
 
     /**
-     * @param wires for each node those that it does not hear, or that do not hear it, though others
+     * @param links for each node those that it does not hear, or that do not hear it, though others
      *     hear both
      */
-    void cut(Map<ServerName, List<ServerName>> wires) {
-        if (!cut.equals(wires)) {
-            cut = Map.copyOf(wires);
-            changes.incrementAndGet();
+    void updateBrokenLinks(Map<ServerName, List<ServerName>> links) {
+        if (!brokenLinks.equals(links)) {
+            brokenLinks = Map.copyOf(links);
+            changeCount.incrementAndGet();
         }
     }
 
-    /** See {@link #cut(Map)}. */
+    /** See {@link #brokenLinks(Map)}. */
     public List<ServerName> cutOffFrom(ServerName name) {
-        return cut.getOrDefault(name, List.of());
+        return brokenLinks.getOrDefault(name, List.of());
     }
 
     public boolean isReachable(ServerName name) {
@@ -325,13 +325,13 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     /**
-     * Whether all that this server runs is {@link OutOfReach}; false if anybody hears the server.
+     * Whether all that this server runs is {@link UnreachablePairs}; false if anybody hears the server.
      */
-    public boolean isOutOfReach(ServerName name) {
-        return !answering.containsKey(name)
+    public boolean hostsOnlyUnreachablePairs(ServerName name) {
+        return !respondingSince.containsKey(name)
                 && server(name)
                         .flatMap(ServerState::live)
-                        .filter(live -> OutOfReach.isAll(live, this::vm, this::isAway))
+                        .filter(live -> UnreachablePairs.hostsOnlyUnreachablePairs(live, this::vm, this::isPairMemberUnreachable))
                         .isPresent();
     }
 
@@ -339,27 +339,27 @@ public final class ClusterModel implements AutoCloseable {
      * Whether this half's server does not answer, and has had no newer incarnation since it ran the
      * half: in a newer one nothing of it runs.
      */
-    private boolean isAway(RunRight half) {
-        var since = answering.get(half.server());
-        boolean answers = since != null && since.isOlderThan(TOGETHER_AGAIN);
-        return !answers
-                && servers.get(half.server()) instanceof ServerState.Known known
-                && known.server().incarnation().equals(half.incarnation());
+    private boolean isPairMemberUnreachable(RunRight member) {
+        var firstResponse = respondingSince.get(member.server());
+        boolean responding = firstResponse != null && firstResponse.isOlderThan(RECONNECT_GRACE_PERIOD);
+        return !responding
+                && servers.get(member.server()) instanceof ServerState.Registered registered
+                && registered.server().incarnation().equals(member.incarnation());
     }
 
     /** Whether a VM may run on this server, which has not ended its incarnation. */
-    public boolean runsVms(ServerName name) {
+    public boolean mayBeRunningVms(ServerName name) {
         return server(name).flatMap(ServerState::live).isPresent()
-                && active.values().stream()
+                && activeVms.values().stream()
                         .flatMap(vm ->
                                 Stream.concat(
-                                        Rights.right(vm).stream(), Rights.secondary(vm).stream()))
-                        .anyMatch(right -> right.server().equals(name));
+                                        RunRights.current(vm).stream(), RunRights.secondary(vm).stream()))
+                        .anyMatch(runRight -> runRight.server().equals(name));
     }
 
     /** Existing VMs by name, without deleted ones. The map changes as they do. */
     public Map<VmName, Present> vms() {
-        return Collections.unmodifiableMap(present);
+        return Collections.unmodifiableMap(existingVms);
     }
 
     /**
@@ -367,19 +367,19 @@ public final class ClusterModel implements AutoCloseable {
      * decides. All others are stopped, and whoever looks again and again can leave them out. The
      * map changes as they do.
      */
-    public Map<VmName, Present> active() {
-        return Collections.unmodifiableMap(active);
+    public Map<VmName, Present> activeVms() {
+        return Collections.unmodifiableMap(activeVms);
     }
 
     /**
      * Grows with every change here, so a caller that sees the same number again has missed nothing.
      */
-    public long changes() {
-        return changes.get();
+    public long changeCount() {
+        return changeCount.get();
     }
 
     public VmState vm(VmName name) {
-        return vms.getOrDefault(name, VmHistory.NEW);
+        return vms.getOrDefault(name, VmEventHandler.INITIAL_STATE);
     }
 
     public Optional<ServerState> server(ServerName name) {
@@ -397,7 +397,7 @@ public final class ClusterModel implements AutoCloseable {
     public List<Concern> expiringTokens(Instant now) {
         return tokenLifetimes.entrySet().stream()
                 .flatMap(token ->
-                        token.getValue().ofToken(token.getKey().pass().name(), now).stream())
+                        token.getValue().tokenConcern(token.getKey().credential().name(), now).stream())
                 .toList();
     }
 
@@ -407,8 +407,8 @@ public final class ClusterModel implements AutoCloseable {
 
     /** The cluster's state, with the times of a disarming as this node's clock reads them. */
     public ClusterState cluster() {
-        return cluster instanceof ClusterState.Disarmed(var number, var why, var terms)
-                ? new ClusterState.Disarmed(number, disarm.byOwnClock(number, why), terms)
+        return cluster instanceof ClusterState.Disarmed(var disarmNumber, var disarmPeriod, var leaseTerms)
+                ? new ClusterState.Disarmed(disarmNumber, disarmCountdown.toLocalClock(disarmNumber, disarmPeriod), leaseTerms)
                 : cluster;
     }
 
@@ -417,94 +417,94 @@ public final class ClusterModel implements AutoCloseable {
      * so that callers can compare by identity.
      */
     public ClusterView view() {
-        var disarming = cluster().disarming();
-        var before = seen;
-        long now = changes.get();
-        if (before.changes() == now && before.view().disarming().equals(disarming)) {
-            return before.view();
+        var disarmPeriod = cluster().disarmPeriod();
+        var cached = cachedView;
+        long currentChangeCount = changeCount.get();
+        if (cached.changeCount() == currentChangeCount && cached.view().disarmPeriod().equals(disarmPeriod)) {
+            return cached.view();
         }
-        var built = build(disarming);
-        var view = built.equals(before.view()) ? before.view() : built;
-        seen = new Seen(now, view);
+        var rebuiltView = buildView(disarmPeriod);
+        var view = rebuiltView.equals(cached.view()) ? cached.view() : rebuiltView;
+        cachedView = new CachedView(currentChangeCount, view);
         return view;
     }
 
-    private ClusterView build(Optional<Disarming> disarming) {
-        var plain =
+    private ClusterView buildView(Optional<DisarmPeriod> disarmPeriod) {
+        var baseView =
                 new ClusterView(
                         servers.entrySet().stream()
                                 .filter(entry ->
                                         !state(Singletons.MEMBERS)
-                                                .former()
+                                                .formerNames()
                                                 .contains(entry.getKey()))
                                 .sorted(Comparator.comparing(entry -> entry.getKey().value()))
-                                .flatMap(entry -> view(entry.getKey(), entry.getValue()).stream())
+                                .flatMap(entry -> serverView(entry.getKey(), entry.getValue()).stream())
                                 .toList(),
-                        disarming,
-                        claiming.values().stream()
-                                .flatMap(vm -> VmPriority.claim(vm, disarming).stream())
+                        disarmPeriod,
+                        vmsClaimingMemory.values().stream()
+                                .flatMap(vm -> VmPriority.memoryClaim(vm, disarmPeriod).stream())
                                 .toList());
-        var named =
-                ordered.values().stream()
+        var dependencies =
+                vmsWithStartOrder.values().stream()
                         .flatMap(vm -> vm.vm().spec().after().stream())
                         .collect(Collectors.toSet());
-        return StartOrder.withRelated(plain, active.values(), booting::containsKey, named);
+        return StartOrder.withRelatedVms(baseView, activeVms.values(), bootingVms::containsKey, dependencies);
     }
 
     /**
      * The same view, and in it the VMs that would find no room after a failure, which only people
      * need.
      */
-    public ClusterView viewForPeople() {
-        var before = seenByPeople;
-        long now = changes.get();
+    public ClusterView displayView() {
+        var cached = cachedDisplayView;
+        long currentChangeCount = changeCount.get();
         var view = view();
-        if (before.changes() == now && before.view().disarming().equals(view.disarming())) {
-            return before.view();
+        if (cached.changeCount() == currentChangeCount && cached.view().disarmPeriod().equals(view.disarmPeriod())) {
+            return cached.view();
         }
-        var full = view.with(RoomForAll.shortages(view, active.values()));
-        seenByPeople = new Seen(now, full);
-        return full;
+        var viewWithShortages = view.with(FailoverCapacity.shortages(view, activeVms.values()));
+        cachedDisplayView = new CachedView(currentChangeCount, viewWithShortages);
+        return viewWithShortages;
     }
 
     /**
      * Memory that a server is being asked for and does not keep yet. Without it, VMs that are
      * started together would all go to the same server.
      */
-    private int asked(ServerName server, ServerState.Live state) {
-        return active.values().stream()
-                .filter(vm -> vm instanceof VmState.Placing s && s.candidate().equals(server))
+    private int pendingReservationsMiB(ServerName server, ServerState.Live state) {
+        return activeVms.values().stream()
+                .filter(vm -> vm instanceof VmState.Placing placing && placing.candidate().equals(server))
                 .filter(vm -> !state.reservations().containsKey(vm.vm().spec().name()))
                 .mapToInt(vm -> vm.vm().spec().memoryMiB())
                 .sum();
     }
 
-    private Optional<ServerView> view(ServerName name, ServerState state) {
+    private Optional<ServerView> serverView(ServerName name, ServerState state) {
         return switch (state) {
             case ServerState.Unknown _ -> Optional.empty();
             case ServerState.Live live ->
-                    Optional.of(view(name, live, true, live.freeMiB() - asked(name, live)));
-            case ServerState.Doubted doubted ->
-                    Optional.of(view(name, doubted, true, doubted.live().freeMiB()));
-            case ServerState.Fencing fencing -> Optional.of(view(name, fencing, false, 0));
-            case ServerState.Fenced fenced -> Optional.of(view(name, fenced, false, 0));
+                    Optional.of(serverView(name, live, true, live.freeMiB() - pendingReservationsMiB(name, live)));
+            case ServerState.Suspect suspect ->
+                    Optional.of(serverView(name, suspect, true, suspect.live().freeMiB()));
+            case ServerState.Fencing fencing -> Optional.of(serverView(name, fencing, false, 0));
+            case ServerState.Fenced fenced -> Optional.of(serverView(name, fenced, false, 0));
         };
     }
 
-    private ServerView view(ServerName name, ServerState.Known state, boolean live, int freeMiB) {
+    private ServerView serverView(ServerName name, ServerState.Registered state, boolean live, int freeMiB) {
         return new ServerView(
                 name,
                 state.server().incarnation(),
                 live,
                 isReachable(name),
-                state instanceof ServerState.Doubted,
-                state.losses().quarantined(),
-                state instanceof ServerState.Live here && here.freeze().isPresent(),
+                state instanceof ServerState.Suspect,
+                state.failures().quarantined(),
+                state instanceof ServerState.Live liveState && liveState.fencingSuspension().isPresent(),
                 freeMiB,
                 state.server().memoryMiB(),
                 state.maintenance(),
                 ServerState.live(state).flatMap(ServerState.Live::qemu),
                 ServerState.live(state).map(ServerState.Live::components).orElse(List.of()),
-                ServerState.live(state).map(ServerState.Live::lacks).orElse(Map.of()));
+                ServerState.live(state).map(ServerState.Live::missingPrerequisites).orElse(Map.of()));
     }
 }

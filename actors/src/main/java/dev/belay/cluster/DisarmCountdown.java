@@ -1,6 +1,6 @@
 package dev.belay.cluster;
 
-import dev.belay.decision.cluster.Disarming;
+import dev.belay.decision.cluster.DisarmPeriod;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
@@ -16,16 +16,16 @@ public final class DisarmCountdown {
     /**
      * @param number of the disarming; 0: none was heard of
      */
-    record Rest(long number, Duration left) {}
+    record Remaining(long number, Duration duration) {}
 
     /** A smaller difference misleads nobody who reads when the disarming ends. */
-    private static final Duration TOLERATED = Duration.ofSeconds(2);
+    private static final Duration CLOCK_TOLERANCE = Duration.ofSeconds(2);
 
     private final InstantSource clock;
-    private final LongSupplier nanos;
-    private long number;
-    private long end;
-    private Optional<Disarming> shown = Optional.empty();
+    private final LongSupplier nanoClock;
+    private long currentDisarmNumber;
+    private long deadlineNanos;
+    private Optional<DisarmPeriod> adjustedPeriod = Optional.empty();
 
     public DisarmCountdown() {
         this(InstantSource.system(), System::nanoTime);
@@ -33,50 +33,50 @@ public final class DisarmCountdown {
 
     /**
      * @param clock this node's wall clock, for people
-     * @param nanos a clock that never jumps
+     * @param nanoClock a clock that never jumps
      */
-    DisarmCountdown(InstantSource clock, LongSupplier nanos) {
+    DisarmCountdown(InstantSource clock, LongSupplier nanoClock) {
         this.clock = clock;
-        this.nanos = nanos;
+        this.nanoClock = nanoClock;
     }
 
     /**
      * Notes how much of this disarming is left now. If it is being counted already, that goes on.
      */
-    synchronized void heard(long disarming, Duration left) {
-        if (disarming > number) {
-            number = disarming;
-            shown = Optional.empty();
-            end = nanos.getAsLong() + left.toNanos();
+    synchronized void start(long disarmNumber, Duration duration) {
+        if (disarmNumber > currentDisarmNumber) {
+            currentDisarmNumber = disarmNumber;
+            adjustedPeriod = Optional.empty();
+            deadlineNanos = nanoClock.getAsLong() + duration.toNanos();
         }
     }
 
-    synchronized Rest rest() {
-        var left = Duration.ofNanos(number == 0 ? 0 : end - nanos.getAsLong());
-        return new Rest(number, left.isNegative() ? Duration.ZERO : left);
+    synchronized Remaining remaining() {
+        var duration = Duration.ofNanos(currentDisarmNumber == 0 ? 0 : deadlineNanos - nanoClock.getAsLong());
+        return new Remaining(currentDisarmNumber, duration.isNegative() ? Duration.ZERO : duration);
     }
 
     /**
      * The disarming with its times as this node's clock reads them, in case the clock of the node
      * that stored it differs. They stay the same each time, as long as no clock jumps.
      */
-    synchronized Disarming byOwnClock(long disarming, Disarming stored) {
-        if (number != disarming) {
-            return stored;
+    synchronized DisarmPeriod toLocalClock(long disarmNumber, DisarmPeriod storedPeriod) {
+        if (currentDisarmNumber != disarmNumber) {
+            return storedPeriod;
         }
-        var until = clock.instant().plus(rest().left());
-        var known = shown.orElse(stored);
-        if (Duration.between(known.until(), until).abs().compareTo(TOLERATED) > 0) {
-            var at = until.minus(stored.length()).truncatedTo(ChronoUnit.SECONDS);
-            known = new Disarming(at, stored.length(), stored.by(), stored.reason());
-            shown = Optional.of(known);
+        var endsAt = clock.instant().plus(remaining().duration());
+        var period = adjustedPeriod.orElse(storedPeriod);
+        if (Duration.between(period.until(), endsAt).abs().compareTo(CLOCK_TOLERANCE) > 0) {
+            var startedAt = endsAt.minus(storedPeriod.duration()).truncatedTo(ChronoUnit.SECONDS);
+            period = new DisarmPeriod(startedAt, storedPeriod.duration(), storedPeriod.requestedBy(), storedPeriod.reason());
+            adjustedPeriod = Optional.of(period);
         }
-        return known;
+        return period;
     }
 
     /** What is left of this disarming; empty: this process was not told when it began. */
-    public Optional<Duration> left(long disarming) {
-        var rest = rest();
-        return rest.number() == disarming ? Optional.of(rest.left()) : Optional.empty();
+    public Optional<Duration> remainingTime(long disarmNumber) {
+        var remaining = remaining();
+        return remaining.number() == disarmNumber ? Optional.of(remaining.duration()) : Optional.empty();
     }
 }

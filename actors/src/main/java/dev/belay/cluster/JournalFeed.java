@@ -18,10 +18,10 @@ public interface JournalFeed {
     record Entry(long offset, String persistenceId, long sequenceNr, Object event) {}
 
     /**
-     * Up to {@code max} entries with {@code offset >= from}, oldest first; empty at the end. May
+     * Up to {@code maxEntries} entries with {@code offset >= from}, oldest first; empty at the end. May
      * lag behind the newest write.
      */
-    CompletionStage<List<Entry>> read(long from, int max);
+    CompletionStage<List<Entry>> read(long from, int maxEntries);
 
     /** The newest offset that this node knows; 0 when the journal is empty. */
     long newestOffset();

@@ -7,7 +7,7 @@ import java.util.function.Predicate;
 
 /**
  * The nodes of the cluster, and which of them this is. Every node's configuration names the same
- * ones for ever, or the journal has a list that {@link #become changes} while all who use this go
+ * ones for ever, or the journal has a list that {@link #update changes} while all who use this go
  * on: they ask anew each time.
  */
 public final class NodeDirectory {
@@ -28,10 +28,10 @@ public final class NodeDirectory {
 
     public NodeDirectory(ServerName self, List<Node> nodes) {
         this.self = self;
-        this.nodes = checked(self, nodes);
+        this.nodes = validate(self, nodes);
     }
 
-    private static List<Node> checked(ServerName self, List<Node> nodes) {
+    private static List<Node> validate(ServerName self, List<Node> nodes) {
         if (nodes.stream().noneMatch(node -> node.name().equals(self))) {
             throw new IllegalArgumentException(
                     "belay.cluster.nodes must include this node, '%s', but only lists %s"
@@ -48,8 +48,8 @@ public final class NodeDirectory {
     }
 
     /** Nodes joined or left. */
-    public void become(List<Node> others) {
-        nodes = checked(self, others);
+    public void update(List<Node> newNodes) {
+        nodes = validate(self, newNodes);
     }
 
     public ServerName self() {
@@ -68,7 +68,7 @@ public final class NodeDirectory {
         return node(self).orElseThrow();
     }
 
-    public Optional<Node> at(String host) {
+    public Optional<Node> nodeAt(String host) {
         return nodes.stream().filter(node -> node.address().equals(host)).findFirst();
     }
 
@@ -77,11 +77,11 @@ public final class NodeDirectory {
     }
 
     /** The nodes that shall vote and do not answer. This node itself does. */
-    public List<ServerName> missingVoters(Predicate<ServerName> answers) {
+    public List<ServerName> missingVoters(Predicate<ServerName> isReachable) {
         return nodes.stream()
                 .filter(Node::voter)
                 .map(Node::name)
-                .filter(name -> !name.equals(self) && !answers.test(name))
+                .filter(name -> !name.equals(self) && !isReachable.test(name))
                 .toList();
     }
 }

@@ -11,7 +11,7 @@ import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 
 /**
- * What only a node itself knows. Others fetch it over its {@link Lifeline}; no failover depends on
+ * What only a node itself knows. Others fetch it over its {@link LivenessPort}; no failover depends on
  * it.
  *
  * @param console the URL at which other machines reach its console; may be empty
@@ -19,16 +19,16 @@ import java.util.stream.Stream;
  */
 public record NodeReport(String console, boolean hasUndeliveredAlerts, List<Concern> problems) {
 
-    static final String ASK = Lifeline.VERSION + " report";
+    static final String REQUEST = LivenessPort.PROTOCOL + " report";
     static final int MAX_LENGTH = 64 * 1024;
 
-    private static final int FIELDS = 5;
+    private static final int FIELDS_PER_PROBLEM = 5;
 
     public NodeReport {
         problems = List.copyOf(problems);
     }
 
-    String line() {
+    String toLine() {
         return Stream.concat(
                         Stream.of(console, String.valueOf(hasUndeliveredAlerts)),
                         problems.stream()
@@ -37,37 +37,37 @@ public record NodeReport(String console, boolean hasUndeliveredAlerts, List<Conc
                                                 problem.id(),
                                                 problem.kind().name(),
                                                 problem.title(),
-                                                problem.why(),
-                                                problem.todo())))
+                                                problem.explanation(),
+                                                problem.remedy())))
                 .map(field -> URLEncoder.encode(field, StandardCharsets.UTF_8))
-                .collect(Collectors.joining(" ", ASK + " ", ""));
+                .collect(Collectors.joining(" ", REQUEST + " ", ""));
     }
 
     /**
-     * Reads what {@link #line} wrote. Anything else, such as a 0.2.0 node's refusal, is no report.
+     * Reads what {@link #toLine} wrote. Anything else, such as a 0.2.0 node's refusal, is no report.
      */
-    static Optional<NodeReport> of(String line) {
+    static Optional<NodeReport> parse(String line) {
         try {
             var fields =
                     Stream.of(line.split(" ", -1))
                             .skip(2)
                             .map(field -> URLDecoder.decode(field, StandardCharsets.UTF_8))
                             .toList();
-            if (!line.startsWith(ASK + " ") || fields.size() % FIELDS != 2) {
+            if (!line.startsWith(REQUEST + " ") || fields.size() % FIELDS_PER_PROBLEM != 2) {
                 return Optional.empty();
             }
             var problems =
                     fields.stream()
                             .skip(2)
-                            .gather(Gatherers.windowFixed(FIELDS))
-                            .filter(one -> one.getFirst().contains("/"))
-                            .map(one ->
+                            .gather(Gatherers.windowFixed(FIELDS_PER_PROBLEM))
+                            .filter(values -> values.getFirst().contains("/"))
+                            .map(values ->
                                     Concern.notice(
-                                            one.get(0),
-                                            Concern.Kind.valueOf(one.get(1)),
-                                            one.get(2),
-                                            one.get(3),
-                                            one.get(4)))
+                                            values.get(0),
+                                            Concern.Kind.valueOf(values.get(1)),
+                                            values.get(2),
+                                            values.get(3),
+                                            values.get(4)))
                             .toList();
             return Optional.of(
                     new NodeReport(fields.get(0), Boolean.parseBoolean(fields.get(1)), problems));

@@ -7,28 +7,28 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /** The latest {@link NodeReport} of each node. */
-public final class NodeReports extends PeerPoller<NodeReports.Received> {
+public final class NodeReports extends PeerPoller<NodeReports.ReceivedReport> {
     /** A report outlasts its node long enough for another to take over its alerts. */
-    private static final Duration KEPT = Duration.ofMinutes(2);
+    private static final Duration RETENTION = Duration.ofMinutes(2);
 
-    record Received(NodeReport report, TimeMark at) {}
+    record ReceivedReport(NodeReport report, TimeMark receivedAt) {}
 
-    private final Supplier<NodeReport> own;
+    private final Supplier<NodeReport> localReport;
 
-    public NodeReports(NodeDirectory directory, int lifelinePort, Supplier<NodeReport> own) {
-        super(directory, lifelinePort, NodeReport.ASK, Eviction.NEVER);
-        this.own = own;
+    public NodeReports(NodeDirectory directory, int livenessPort, Supplier<NodeReport> localReport) {
+        super(directory, livenessPort, NodeReport.REQUEST, EvictionPolicy.NEVER);
+        this.localReport = localReport;
     }
 
     /** Returns nothing if the node has not reported lately: its problems are then unknown. */
-    public Optional<NodeReport> of(ServerName node) {
+    public Optional<NodeReport> reportOf(ServerName node) {
         return node.equals(directory.self())
-                ? Optional.of(own.get())
-                : cached(node).filter(last -> !last.at().isOlderThan(KEPT)).map(Received::report);
+                ? Optional.of(localReport.get())
+                : cached(node).filter(received -> !received.receivedAt().isOlderThan(RETENTION)).map(ReceivedReport::report);
     }
 
     @Override
-    Optional<Received> onReply(ServerName peer, String reply, Duration roundTrip) {
-        return NodeReport.of(reply).map(report -> new Received(report, TimeMark.now()));
+    Optional<ReceivedReport> onReply(ServerName peer, String reply, Duration roundTrip) {
+        return NodeReport.parse(reply).map(report -> new ReceivedReport(report, TimeMark.now()));
     }
 }

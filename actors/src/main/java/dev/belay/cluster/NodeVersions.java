@@ -15,28 +15,28 @@ import org.apache.pekko.cluster.typed.Cluster;
 /** Which builds the nodes run, and what the cluster version therefore allows. */
 public record NodeVersions(ActorSystem<?> system, NodeDirectory directory, IntSupplier version) {
     /** Returns the cluster version. */
-    public int cluster() {
+    public int clusterVersion() {
         return version.getAsInt();
     }
 
     /** Why the cluster cannot do yet what needs this version; empty: it can. */
-    public Optional<String> refusal(int needed) {
-        int version = cluster();
-        if (needed <= version) {
+    public Optional<String> refusalReason(int requiredVersion) {
+        int version = clusterVersion();
+        if (requiredVersion <= version) {
             return Optional.empty();
         }
         var builds = builds();
-        var lacking = VersionRise.lacking(version, names(), builds);
+        var blockingNodes = VersionUpgradeTimer.blockingNodes(version, nodeNames(), builds);
         return Optional.of(
-                lacking.isEmpty()
+                blockingNodes.isEmpty()
                         ? "All nodes have Belay %s, but the update is not finalized yet. Wait a few minutes, or run belay update --finish"
-                                .formatted(Build.own().release())
-                        : behind(lacking, builds));
+                                .formatted(BuildVersion.current().release())
+                        : describeBlockingNodes(blockingNodes, builds));
     }
 
     /** Names the nodes that keep the cluster from its next version. */
-    public static String behind(List<ServerName> lacking, Map<ServerName, Build> builds) {
-        return lacking.stream()
+    public static String describeBlockingNodes(List<ServerName> blockingNodes, Map<ServerName, BuildVersion> builds) {
+        return blockingNodes.stream()
                 .map(node -> {
                     var build = builds.get(node);
                     if (build == null) {
@@ -50,25 +50,25 @@ public record NodeVersions(ActorSystem<?> system, NodeDirectory directory, IntSu
                         Collectors.joining(
                                 ", ",
                                 "This requires Belay %s on all nodes: "
-                                        .formatted(Build.own().release()),
+                                        .formatted(BuildVersion.current().release()),
                                 ""));
     }
 
-    public List<ServerName> names() {
+    public List<ServerName> nodeNames() {
         return directory.nodes().stream().map(NodeDirectory.Node::name).toList();
     }
 
     /** Those of the nodes that are up and answer. */
-    public Map<ServerName, Build> builds() {
-        var cluster = Cluster.get(system).state();
-        var builds = new HashMap<ServerName, Build>();
-        for (var member : cluster.getMembers()) {
-            if (isUp(member) && !cluster.getUnreachable().contains(member)) {
+    public Map<ServerName, BuildVersion> builds() {
+        var clusterState = Cluster.get(system).state();
+        var builds = new HashMap<ServerName, BuildVersion>();
+        for (var member : clusterState.getMembers()) {
+            if (isUp(member) && !clusterState.getUnreachable().contains(member)) {
                 member.address()
                         .getHost()
-                        .flatMap(directory::at)
+                        .flatMap(directory::nodeAt)
                         .ifPresent(node ->
-                                builds.put(node.name(), Build.of(member.appVersion().version())));
+                                builds.put(node.name(), BuildVersion.parse(member.appVersion().version())));
             }
         }
         return builds;

@@ -9,12 +9,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Periodically sends one request to each peer's {@link Lifeline}, and caches the replies. */
+/** Periodically sends one request to each peer's {@link LivenessPort}, and caches the replies. */
 public abstract class PeerPoller<T> {
     private static final Duration INTERVAL = Duration.ofSeconds(5);
 
     /** When a failed poll removes the peer's cached value. */
-    enum Eviction {
+    enum EvictionPolicy {
         NEVER,
         IF_UNREACHABLE,
         IF_UNREACHABLE_OR_INVALID
@@ -23,14 +23,14 @@ public abstract class PeerPoller<T> {
     final NodeDirectory directory;
     final int port;
     private final String request;
-    private final Eviction eviction;
+    private final EvictionPolicy evictionPolicy;
     private final Map<ServerName, T> cache = new ConcurrentHashMap<>();
 
-    PeerPoller(NodeDirectory directory, int port, String request, Eviction eviction) {
+    PeerPoller(NodeDirectory directory, int port, String request, EvictionPolicy evictionPolicy) {
         this.directory = directory;
         this.port = port;
         this.request = request;
-        this.eviction = eviction;
+        this.evictionPolicy = evictionPolicy;
     }
 
     /** Returns the value to cache, or empty for an invalid reply such as an old node's refusal. */
@@ -38,7 +38,7 @@ public abstract class PeerPoller<T> {
 
     /** Returns the polling task, which the caller starts. */
     public final PeriodicTask task() {
-        var name = request.replace(Lifeline.VERSION + " ", "poll-");
+        var name = request.replace(LivenessPort.PROTOCOL + " ", "poll-");
         return new PeriodicTask(
                 name, "query the other nodes", Duration.ZERO, () -> INTERVAL, this::pollAll);
     }
@@ -56,16 +56,16 @@ public abstract class PeerPoller<T> {
     final void poll(NodeDirectory.Node peer) {
         try {
             var sentAt = TimeMark.now();
-            var reply = AskingOthers.answer(peer, port, request);
+            var reply = LivenessPortClient.query(peer, port, request);
             var value = onReply(peer.name(), reply, sentAt.elapsed());
             if (value.isPresent()) {
                 cache.put(peer.name(), value.get());
-            } else if (eviction == Eviction.IF_UNREACHABLE_OR_INVALID) {
+            } else if (evictionPolicy == EvictionPolicy.IF_UNREACHABLE_OR_INVALID) {
                 cache.remove(peer.name());
             }
         } catch (IOException _) {
             // Not reported: detecting failed nodes is the job of Membership.
-            if (eviction != Eviction.NEVER) {
+            if (evictionPolicy != EvictionPolicy.NEVER) {
                 cache.remove(peer.name());
             }
         }

@@ -15,12 +15,12 @@ public interface QemuBuilds {
     QemuBuilds NONE =
             new QemuBuilds() {
                 @Override
-                public List<String> usable() {
+                public List<String> usableBuilds() {
                     return List.of();
                 }
 
                 @Override
-                public Set<String> running() {
+                public Set<String> runningBuilds() {
                     return Set.of();
                 }
 
@@ -30,22 +30,22 @@ public interface QemuBuilds {
                 }
 
                 @Override
-                public Optional<String> of(VmName vm, Epoch epoch) {
+                public Optional<String> buildOf(VmName vm, Epoch epoch) {
                     return Optional.empty();
                 }
             };
 
     /** Those in which a VM may start, the newest first; empty: the server's QEMU has no name. */
-    List<String> usable();
+    List<String> usableBuilds();
 
     /** Those in which VMs run here. */
-    Set<String> running();
+    Set<String> runningBuilds();
 
     /** Whether a VM runs in it, here or on another server that may want its second copy here. */
     boolean isNeeded(String build);
 
     /** That of a VM; empty: it does not run here, or in a QEMU without a name. */
-    Optional<String> of(VmName vm, Epoch epoch);
+    Optional<String> buildOf(VmName vm, Epoch epoch);
 
     /** Returns a VM's versioned machine type, or empty if Belay's QEMU does not run it here. */
     default Optional<String> machineType(VmName vm, Epoch epoch) {

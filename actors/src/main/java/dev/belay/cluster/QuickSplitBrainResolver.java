@@ -26,9 +26,9 @@ import scala.jdk.javaapi.CollectionConverters;
 /**
  * Pekko's own keep-majority strategy (safety.md 17), looked at every 100 ms: the stock provider's
  * fixed tick of a second would more than double the time until a lost node is downed. Nobody is
- * downed whom somebody on the side of the majority hears: see {@link HeardNodes}. A side without a
- * majority waits while VMs are on it: see {@link VmsHere}, {@link WaitingSide}. Nothing is decided
- * while a server that is missed is about to be heard again: see {@link ReturningServers}.
+ * downed whom somebody on the side of the majority hears: see {@link PartitionView}. A side without a
+ * majority waits while VMs are on it: see {@link PartitionWorkload}, {@link MinorityWaitPolicy}. Nothing is decided
+ * while a server that is missed is about to be heard again: see {@link ReconnectingServers}.
  */
 public final class QuickSplitBrainResolver extends DowningProvider {
     private final ActorSystem system;
@@ -73,15 +73,15 @@ public final class QuickSplitBrainResolver extends DowningProvider {
 
     static final class Resolver extends SplitBrainResolverBase {
         private final Cluster cluster = Cluster.get(context().system());
-        private final Optional<VmsHere> vms =
-                context().system().settings().setup().get(VmsHere.class);
-        private final ReturningServers returning =
-                context().system().settings().setup().get(ReturningServers.class).orElseThrow();
-        private final WaitingSide waiting = new WaitingSide();
-        private boolean isSparing;
-        private boolean isGoing;
-        private boolean isWaiting;
-        private boolean isPostponing;
+        private final Optional<PartitionWorkload> partitionWorkload =
+                context().system().settings().setup().get(PartitionWorkload.class);
+        private final ReconnectingServers reconnectingServers =
+                context().system().settings().setup().get(ReconnectingServers.class).orElseThrow();
+        private final MinorityWaitPolicy waitPolicy = new MinorityWaitPolicy();
+        private boolean wasKeepingNodes;
+        private boolean downingSelf;
+        private boolean wasWaiting;
+        private boolean wasPostponing;
 
         Resolver(FiniteDuration stableAfter, DowningStrategy strategy) {
             super(stableAfter, strategy);
@@ -129,63 +129,63 @@ public final class QuickSplitBrainResolver extends DowningProvider {
          */
         @Override
         public Set<UniqueAddress> actOnDecision(DowningStrategy.Decision decision) {
-            if (isGoing) {
-                return nobody();
+            if (downingSelf) {
+                return noNodes();
             }
-            boolean waits = waits(decision);
-            if (waits && !isWaiting) {
+            boolean mustWait = shouldWaitInMinority(decision);
+            if (mustWait && !wasWaiting) {
                 log().warning(
                                 "quorum lost; not downing any node because VMs are on this side of the partition");
             }
-            isWaiting = waits;
-            var downed = waits || postpones(decision) ? nobody() : actOnHeard(decision);
-            isGoing =
+            wasWaiting = mustWait;
+            var downedNodes = mustWait || shouldPostpone(decision) ? noNodes() : downUnlessReachable(decision);
+            downingSelf =
                     decision == DowningStrategy.DownSelfQuarantinedByRemote$.MODULE$
-                            && downed.contains(selfUniqueAddress());
-            return downed;
+                            && downedNodes.contains(selfUniqueAddress());
+            return downedNodes;
         }
 
-        private boolean postpones(DowningStrategy.Decision decision) {
-            var awaited =
+        private boolean shouldPostpone(DowningStrategy.Decision decision) {
+            var reconnectingNodes =
                     CollectionConverters.asJava(strategy().unreachable()).stream()
                             .map(UniqueAddress::address)
-                            .filter(this::isReturning)
+                            .filter(this::isReconnecting)
                             .toList();
-            boolean postpones =
-                    !awaited.isEmpty()
+            boolean mustPostpone =
+                    !reconnectingNodes.isEmpty()
                             && decision != DowningStrategy.DownSelfQuarantinedByRemote$.MODULE$;
-            if (postpones && !isPostponing) {
-                log().info("not downing any node yet: {} responding again", awaited);
+            if (mustPostpone && !wasPostponing) {
+                log().info("not downing any node yet: {} responding again", reconnectingNodes);
             }
-            isPostponing = postpones;
-            return postpones;
+            wasPostponing = mustPostpone;
+            return mustPostpone;
         }
 
-        private boolean isReturning(Address node) {
+        private boolean isReconnecting(Address node) {
             var now = Duration.ofNanos(System.nanoTime());
-            return node.getHost().filter(host -> returning.contains(host, now)).isPresent();
+            return node.getHost().filter(host -> reconnectingServers.contains(host, now)).isPresent();
         }
 
-        private Set<UniqueAddress> actOnHeard(DowningStrategy.Decision decision) {
-            var answer = nodesToDown(decision);
-            if (answer.isEmpty()) {
+        private Set<UniqueAddress> downUnlessReachable(DowningStrategy.Decision decision) {
+            var candidates = nodesToDown(decision);
+            if (candidates.isEmpty()) {
                 return super.actOnDecision(decision);
             }
-            var nodes = answer.get();
+            var nodes = candidates.get();
             if (nodes.isEmpty()) {
-                return nobody();
+                return noNodes();
             }
-            boolean spares = nodes.stream().allMatch(node -> spares(node, decision));
-            if (spares && !isSparing) {
+            boolean keepAll = nodes.stream().allMatch(node -> shouldKeep(node, decision));
+            if (keepAll && !wasKeepingNodes) {
                 log().warning(
                                 "not downing {}: still reachable from some nodes",
                                 nodes.stream().map(UniqueAddress::address).toList());
             }
-            isSparing = spares;
-            return spares ? nobody() : super.actOnDecision(decision);
+            wasKeepingNodes = keepAll;
+            return keepAll ? noNodes() : super.actOnDecision(decision);
         }
 
-        private static Set<UniqueAddress> nobody() {
+        private static Set<UniqueAddress> noNodes() {
             return CollectionConverters.asScala(java.util.Set.<UniqueAddress>of()).toSet();
         }
 
@@ -193,22 +193,22 @@ public final class QuickSplitBrainResolver extends DowningProvider {
          * Whether this side waits although it has no majority. A node that others have taken out
          * never does: it hears that from them when they are connected again.
          */
-        private boolean waits(DowningStrategy.Decision decision) {
+        private boolean shouldWaitInMinority(DowningStrategy.Decision decision) {
             if (decision == DowningStrategy.DownSelfQuarantinedByRemote$.MODULE$) {
                 return false;
             }
-            var heard = heard();
-            var here =
-                    heard.here().stream().map(UniqueAddress::address).collect(Collectors.toSet());
-            return waiting.waits(
-                    heard.isMajority(),
-                    vms.filter(known -> known.isAnyOn(here)).isPresent(),
-                    vms.filter(VmsHere::hearsQuorum).isPresent(),
+            var partition = partitionView();
+            var localSide =
+                    partition.localSide().stream().map(UniqueAddress::address).collect(Collectors.toSet());
+            return waitPolicy.shouldWait(
+                    partition.isMajority(),
+                    partitionWorkload.filter(workload -> workload.hasVmsOn(localSide)).isPresent(),
+                    partitionWorkload.filter(PartitionWorkload::hasQuorum).isPresent(),
                     Duration.ofNanos(System.nanoTime()));
         }
 
-        private HeardNodes heard() {
-            return new HeardNodes(
+        private PartitionView partitionView() {
+            return new PartitionView(
                     selfUniqueAddress(),
                     addresses(strategy().members()),
                     addresses(strategy().membersWithRole()),
@@ -229,28 +229,28 @@ public final class QuickSplitBrainResolver extends DowningProvider {
         }
 
         /**
-         * Whether this node stays because somebody here hears it, see {@link HeardNodes}. If its
+         * Whether this node stays because somebody here hears it, see {@link PartitionView}. If its
          * whole side has to go, it goes.
          */
-        private boolean spares(UniqueAddress node, DowningStrategy.Decision decision) {
+        private boolean shouldKeep(UniqueAddress node, DowningStrategy.Decision decision) {
             if (!decision.isIndirectlyConnected()
                     && decision != DowningStrategy.DownUnreachable$.MODULE$) {
                 return false;
             }
-            var heard = heard();
-            boolean isAnyDowned =
-                    hasDowned()
+            var partition = partitionView();
+            boolean isDowningOtherNode =
+                    hasDownedMember()
                             || nodesToDown(decision).stream()
                                     .flatMap(java.util.Set::stream)
-                                    .anyMatch(other -> !heard.contains(other));
-            return heard.spares(node, isAnyDowned);
+                                    .anyMatch(candidate -> !partition.isReachedByMajoritySide(candidate));
+            return partition.shouldKeep(node, isDowningOtherNode);
         }
 
         /**
          * Whether any member is downed, whoever did that: a process that starts anew has its
          * earlier one downed, say.
          */
-        private boolean hasDowned() {
+        private boolean hasDownedMember() {
             return CollectionConverters.asJava(strategy().allMembersInDC()).stream()
                     .anyMatch(member -> member.status() == MemberStatus.down());
         }
@@ -264,13 +264,13 @@ public final class QuickSplitBrainResolver extends DowningProvider {
 
         @Override
         public void down(UniqueAddress node, DowningStrategy.Decision decision) {
-            if (spares(node, decision)) {
+            if (shouldKeep(node, decision)) {
                 log().info("not downing {}: still reachable from some nodes", node.address());
                 return;
             }
             log().info("downing {}: {}", node.address(), decision);
             if (node.equals(selfUniqueAddress())) {
-                context().system().eventStream().publish(new TakenOut());
+                context().system().eventStream().publish(new SelfDowned());
             }
             cluster.down(node.address());
         }

@@ -3,7 +3,7 @@ package dev.belay.cluster;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.AccessInput;
-import dev.belay.decision.access.AccessLife;
+import dev.belay.decision.access.AccessStateMachine;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.RevokedSessions;
 import dev.belay.decision.access.RevokedSessions.RevokeSession;
@@ -11,24 +11,24 @@ import dev.belay.decision.access.RevokedSessions.SessionRevoked;
 import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupPlanInput;
-import dev.belay.decision.backup.BackupPlanLife;
+import dev.belay.decision.backup.BackupPlanStateMachine;
 import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.drill.plan.DrillPlanEvent;
 import dev.belay.decision.drill.plan.DrillPlanInput;
-import dev.belay.decision.drill.plan.DrillPlanLife;
-import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.drill.plan.DrillPlanStateMachine;
+import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.encryption.EncryptionEvent;
 import dev.belay.decision.encryption.EncryptionInput;
-import dev.belay.decision.encryption.EncryptionLife;
+import dev.belay.decision.encryption.EncryptionStateMachine;
 import dev.belay.decision.image.ImageEvent;
 import dev.belay.decision.image.ImageInput;
-import dev.belay.decision.image.ImageLife;
+import dev.belay.decision.image.ImageStateMachine;
 import dev.belay.decision.image.Images;
 import dev.belay.decision.membership.MemberList;
 import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.decision.membership.MembershipInput;
-import dev.belay.decision.membership.MembershipLife;
+import dev.belay.decision.membership.MembershipStateMachine;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -43,51 +43,51 @@ public final class Singletons {
                     "roster",
                     "nodes",
                     MembershipEvent.class,
-                    MemberList.NEW,
-                    MembershipLife::decide,
-                    MembershipLife::apply);
+                    MemberList.EMPTY,
+                    MembershipStateMachine::decide,
+                    MembershipStateMachine::apply);
     public static final Singleton<AccessInput, AccessEvent, Accounts> ACCOUNTS =
             new Singleton<>(
                     "access",
                     "accounts",
                     AccessEvent.class,
-                    Accounts.NEW,
-                    AccessLife::decide,
-                    AccessLife::apply,
-                    accounts -> "accounts after %d changes".formatted(accounts.changes()));
-    public static final Singleton<EncryptionInput, EncryptionEvent, Encryption> ENCRYPTION =
+                    Accounts.EMPTY,
+                    AccessStateMachine::decide,
+                    AccessStateMachine::apply,
+                    accounts -> "accounts after %d changes".formatted(accounts.version()));
+    public static final Singleton<EncryptionInput, EncryptionEvent, EncryptionState> ENCRYPTION =
             new Singleton<>(
                     SHARED_REGION,
                     "encryption",
                     EncryptionEvent.class,
-                    Encryption.NEW,
-                    EncryptionLife::decide,
-                    EncryptionLife::apply);
+                    EncryptionState.INITIAL,
+                    EncryptionStateMachine::decide,
+                    EncryptionStateMachine::apply);
     public static final Singleton<ImageInput, ImageEvent, Images> IMAGES =
             new Singleton<>(
                     SHARED_REGION,
                     "images",
                     ImageEvent.class,
-                    Images.NEW,
-                    ImageLife::decide,
-                    ImageLife::apply,
+                    Images.EMPTY,
+                    ImageStateMachine::decide,
+                    ImageStateMachine::apply,
                     images -> images.all().size() + " images");
     public static final Singleton<DrillPlanInput, DrillPlanEvent, DrillPlan> DRILLS =
             new Singleton<>(
                     SHARED_REGION,
                     "drills",
                     DrillPlanEvent.class,
-                    DrillPlan.NEW,
-                    DrillPlanLife::decide,
-                    DrillPlanLife::apply);
+                    DrillPlan.EMPTY,
+                    DrillPlanStateMachine::decide,
+                    DrillPlanStateMachine::apply);
     public static final Singleton<BackupPlanInput, BackupPlanEvent, BackupPlans> BACKUPS =
             new Singleton<>(
                     SHARED_REGION,
                     "backups",
                     BackupPlanEvent.class,
-                    BackupPlans.NEW,
-                    BackupPlanLife::decide,
-                    BackupPlanLife::apply);
+                    BackupPlans.EMPTY,
+                    BackupPlanStateMachine::decide,
+                    BackupPlanStateMachine::apply);
     public static final Singleton<BackupLocks.Input, BackupLocks.Event, BackupLocks> BACKUP_LOCKS =
             new Singleton<>(
                     SHARED_REGION,
@@ -123,7 +123,7 @@ public final class Singletons {
     /** Returns this copy of a singleton's state. */
     @SuppressWarnings("unchecked") // Only apply stores a state, under its singleton's ID.
     public <S> S state(Singleton<?, ?, S> singleton) {
-        return (S) states.getOrDefault(singleton.id(), singleton.empty());
+        return (S) states.getOrDefault(singleton.id(), singleton.emptyState());
     }
 
     /** Applies an event to the singleton that it belongs to, if any. One thread calls this. */
@@ -132,10 +132,10 @@ public final class Singletons {
     }
 
     private <E, S> void apply(Singleton<?, E, S> singleton, Object event) {
-        if (singleton.events().isInstance(event)) {
+        if (singleton.eventType().isInstance(event)) {
             states.put(
                     singleton.id(),
-                    singleton.apply().apply(state(singleton), singleton.events().cast(event)));
+                    singleton.apply().apply(state(singleton), singleton.eventType().cast(event)));
         }
     }
 }

@@ -1,12 +1,13 @@
 package dev.belay.decision;
 
+import dev.belay.model.WireName;
 /**
  * A part of a server that may fail by itself, and what was last seen of it.
  *
  * @param name tells it from others of its kind: a bridge for its uplink, a folder for its disk
- * @param why in words; empty when it is healthy
+ * @param reason in words; empty when it is healthy
  */
-public record Component(Kind kind, String name, Health health, String why) {
+public record Component(Kind kind, String name, Health health, @WireName("why") String reason) {
     public enum Kind {
         /** Where VMs have their files. */
         DISK,
@@ -36,11 +37,11 @@ public record Component(Kind kind, String name, Health health, String why) {
     /** In few words, as the log has it with each state of its server. */
     @Override
     public String toString() {
-        return "%s %s %s%s".formatted(kind, name, health, isSick() ? " (" + why + ")" : "");
+        return "%s %s %s%s".formatted(kind, name, health, isSick() ? " (" + reason + ")" : "");
     }
 
     /** Whether it is the same part, however it is. */
-    public boolean isSame(Component other) {
+    public boolean isSameComponent(Component other) {
         return kind == other.kind && name.equals(other.name);
     }
 }

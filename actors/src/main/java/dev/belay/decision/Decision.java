@@ -16,7 +16,7 @@ public sealed interface Decision<E, A> {
     }
 
     /** Nothing to do, on purpose: a repeat, or news that came too late. */
-    record Ignored<E, A>(String why) implements Decision<E, A> {}
+    record Ignored<E, A>(String reason) implements Decision<E, A> {}
 
     /** A request that cannot be carried out now; nothing changes. */
     record Rejected<E, A>(Reason reason, String message) implements Decision<E, A> {}

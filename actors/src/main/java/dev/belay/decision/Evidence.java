@@ -1,11 +1,12 @@
 package dev.belay.decision;
 
+import dev.belay.model.WireName;
 import java.time.Instant;
 
 /**
  * Something that was seen, for the report.
  *
- * @param at wall time at {@code where}; told, never computed with
- * @param where the node that saw it
+ * @param at wall time at {@code node}; told, never computed with
+ * @param node the node that saw it
  */
-public record Evidence(Instant at, String where, String what) {}
+public record Evidence(Instant at, @WireName("where") String node, @WireName("what") String description) {}

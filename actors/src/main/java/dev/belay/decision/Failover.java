@@ -1,5 +1,6 @@
 package dev.belay.decision;
 
+import dev.belay.model.WireName;
 import dev.belay.model.ServerName;
 import java.time.Duration;
 import java.time.Instant;
@@ -27,17 +28,17 @@ public record Failover(
     public static final int PLANNED = 0;
 
     /**
-     * @param where the node that saw, decided or did it
+     * @param node the node that saw, decided or did it
      * @param tookMs how long an effect took, measured there; -1 when it has no duration
      */
-    public record Step(Instant at, String where, String what, long tookMs) {}
+    public record Step(Instant at, @WireName("where") String node, @WireName("what") String description, long tookMs) {}
 
     public Failover {
         steps = List.copyOf(steps);
     }
 
     /** When the first sign was seen: that is before the failover began, and reported after. */
-    public Instant firstSign() {
+    public Instant firstSymptomAt() {
         return steps.stream()
                 .map(Step::at)
                 .filter(at -> at.isBefore(startedAt))
@@ -46,8 +47,8 @@ public record Failover(
     }
 
     /** From the first sign to the VM running again; empty until then. */
-    public Optional<Duration> length() {
-        return endedAt.map(end -> Duration.between(firstSign(), end));
+    public Optional<Duration> duration() {
+        return endedAt.map(end -> Duration.between(firstSymptomAt(), end));
     }
 
     public boolean isPlanned() {
@@ -55,17 +56,17 @@ public record Failover(
     }
 
     /** Something failed while the VM was on its way. */
-    public Failover counted(int newNumber, String newCause) {
+    public Failover asUnplanned(int newNumber, String newCause) {
         return new Failover(newNumber, newCause, from, to, startedAt, endedAt, steps);
     }
 
-    public Failover with(List<Step> more) {
-        var all = new ArrayList<>(steps);
-        all.addAll(more);
-        return new Failover(number, cause, from, to, startedAt, endedAt, all);
+    public Failover withAddedSteps(List<Step> additionalSteps) {
+        var allSteps = new ArrayList<>(steps);
+        allSteps.addAll(additionalSteps);
+        return new Failover(number, cause, from, to, startedAt, endedAt, allSteps);
     }
 
-    public Failover ended(ServerName server, Instant at) {
+    public Failover completedOn(ServerName server, Instant at) {
         return new Failover(
                 number, cause, from, Optional.of(server), startedAt, Optional.of(at), steps);
     }

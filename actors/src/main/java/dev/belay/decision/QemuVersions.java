@@ -10,15 +10,15 @@ public final class QemuVersions {
     private QemuVersions() {}
 
     /** Returns false if either version is malformed. */
-    public static boolean isNewer(String version, String than) {
+    public static boolean isNewer(String version, String other) {
         return VERSION.matcher(version).matches()
-                && VERSION.matcher(than).matches()
-                && Arrays.compare(numbers(version), numbers(than)) > 0;
+                && VERSION.matcher(other).matches()
+                && Arrays.compare(numbers(version), numbers(other)) > 0;
     }
 
     /** Whether they differ at most in the patch level. */
-    public static boolean isSameSeries(String one, String other) {
-        return series(one).equals(series(other));
+    public static boolean isSameSeries(String version, String other) {
+        return series(version).equals(series(other));
     }
 
     /**

@@ -17,19 +17,19 @@ import java.util.function.Function;
 public record Singleton<I, E, S>(
         String region,
         String id,
-        Class<E> events,
-        S empty,
+        Class<E> eventType,
+        S emptyState,
         Rules<I, E, S> rules,
         BiFunction<S, E, S> apply,
         Function<S, String> summary) {
     public Singleton(
             String region,
             String id,
-            Class<E> events,
-            S empty,
+            Class<E> eventType,
+            S emptyState,
             Rules<I, E, S> rules,
             BiFunction<S, E, S> apply) {
-        this(region, id, events, empty, rules, apply, String::valueOf);
+        this(region, id, eventType, emptyState, rules, apply, String::valueOf);
     }
 
     /** A pure decision function. */

@@ -1,13 +1,14 @@
 package dev.belay.entity;
 
+import dev.belay.model.WireName;
 import dev.belay.decision.Decision;
-import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.cluster.ClusterAction;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.cluster.ClusterInput;
-import dev.belay.decision.cluster.ClusterLife;
+import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.decision.cluster.ClusterState;
-import dev.belay.decision.cluster.Disarming;
+import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.model.LeaseTerms;
 import java.time.Duration;
 import java.time.Instant;
@@ -20,117 +21,117 @@ import org.apache.pekko.cluster.sharding.typed.javadsl.EntityTypeKey;
 import org.apache.pekko.persistence.typed.javadsl.Effect;
 
 /**
- * Runs {@link ClusterLife}, once in the cluster, on any voter. A monotonic timer counts the time of
+ * Runs {@link ClusterStateMachine}, once in the cluster, on any voter. A monotonic timer counts the time of
  * a disarming. When the entity moves, the new node goes on with what it has counted itself since it
  * heard of the disarming. Only if no process is left that has counted does it go by its wall clock,
  * within the bounds of {@code Disarming.left}.
  */
 public final class ClusterEntity
-        extends DecidingEntity<
+        extends StateMachineEntity<
                 ClusterEntity.Message, ClusterInput, ClusterEvent, ClusterState, ClusterAction> {
     public static final EntityTypeKey<Message> KEY = EntityTypeKey.create(Message.class, "cluster");
 
     /** There is one cluster. */
     public static final String ID = "cluster";
 
-    public sealed interface Message permits Request, Signed, Offer, Told, SingletonEntity.Request {}
+    public sealed interface Message permits Request, AuditedRequest, ProposeLeaseTerms, TimerFired, SingletonEntity.Request {}
 
     /** An operator's request; the sender waits for the outcome. */
     public record Request(ClusterInput.Request input, ActorRef<Reply<ClusterState>> replyTo)
             implements Message {}
 
     /** The same, with who made it. */
-    public record Signed(Asked by, Request request) implements Message {}
+    public record AuditedRequest(@WireName("by") RequestAudited audit, Request request) implements Message {}
 
     /** From a server's entity: with these terms its node asks to be admitted. */
-    public record Offer(LeaseTerms terms, boolean change, ActorRef<Agreed> replyTo)
+    public record ProposeLeaseTerms(LeaseTerms terms, @WireName("change") boolean replaceExisting, ActorRef<LeaseTermsAgreed> replyTo)
             implements Message {}
 
     /** The cluster's terms. */
-    public record Agreed(LeaseTerms terms) {}
+    public record LeaseTermsAgreed(LeaseTerms terms) {}
 
     /** An input that this entity sends to itself when a time is over. */
-    record Told(ClusterInput input) implements Message {}
+    record TimerFired(ClusterInput input) implements Message {}
 
     /** A process that has just started hears within this time what the others have counted. */
-    private static final Duration UNTIL_TOLD = Duration.ofSeconds(10);
+    private static final Duration COUNTDOWN_SYNC_TIME = Duration.ofSeconds(10);
 
-    private static final Duration MOMENT = Duration.ofSeconds(1);
+    private static final Duration EXPIRY_TOLERANCE = Duration.ofSeconds(1);
 
-    private final LongFunction<Optional<Duration>> counted;
+    private final LongFunction<Optional<Duration>> remainingDisarmTime;
 
     /**
-     * @param counted what is left of the disarming of this number, as this node has counted; empty:
+     * @param remainingDisarmTime what is left of the disarming of this number, as this node has counted; empty:
      *     it does not know
      */
-    public static Behavior<Message> create(String id, LongFunction<Optional<Duration>> counted) {
-        return supervised(shell -> new ClusterEntity(shell, id, counted));
+    public static Behavior<Message> create(String id, LongFunction<Optional<Duration>> remainingDisarmTime) {
+        return supervised(entityContext -> new ClusterEntity(entityContext, id, remainingDisarmTime));
     }
 
     private ClusterEntity(
-            Shell<Message> shell, String id, LongFunction<Optional<Duration>> counted) {
-        super(shell, "cluster", id);
-        this.counted = counted;
+            EntityContext<Message> entityContext, String id, LongFunction<Optional<Duration>> remainingDisarmTime) {
+        super(entityContext, "cluster", id);
+        this.remainingDisarmTime = remainingDisarmTime;
     }
 
     @Override
     public ClusterState emptyState() {
-        return ClusterState.NEW;
+        return ClusterState.INITIAL;
     }
 
     @Override
     protected ClusterState apply(ClusterState state, ClusterEvent event) {
-        return ClusterLife.apply(state, event);
+        return ClusterStateMachine.apply(state, event);
     }
 
     @Override
-    protected List<ClusterAction> pending(ClusterState state) {
-        return ClusterLife.pending(state);
+    protected List<ClusterAction> pendingActions(ClusterState state) {
+        return ClusterStateMachine.pendingActions(state);
     }
 
     @Override
     protected Decision<ClusterEvent, ClusterAction> decide(ClusterState state, ClusterInput input) {
-        return ClusterLife.decide(state, Instant.now(), input);
+        return ClusterStateMachine.decide(state, Instant.now(), input);
     }
 
     @Override
     protected Effect<Object, ClusterState> onMessage(ClusterState state, Message message) {
         return switch (message) {
-            case Request(var input, var replyTo) -> run(state, input, replyTo::tell);
-            case Signed(var by, var request) ->
-                    onBehalfOf(Optional.of(by), () -> onMessage(state, request));
-            case Offer(var terms, var change, var replyTo) ->
-                    run(
+            case Request(var input, var replyTo) -> process(state, input, replyTo::tell);
+            case AuditedRequest(var audit, var request) ->
+                    onBehalfOf(Optional.of(audit), () -> onMessage(state, request));
+            case ProposeLeaseTerms(var leaseTerms, var replaceExisting, var replyTo) ->
+                    process(
                             state,
-                            new ClusterInput.OfferTerms(terms, change),
+                            new ClusterInput.ProposeLeaseTerms(leaseTerms, replaceExisting),
                             reply -> {
-                                if (reply instanceof Reply.Done<ClusterState>(var after)) {
-                                    after.terms().map(Agreed::new).ifPresent(replyTo::tell);
+                                if (reply instanceof Reply.Done<ClusterState>(var newState)) {
+                                    newState.leaseTerms().map(LeaseTermsAgreed::new).ifPresent(replyTo::tell);
                                 }
                             });
-            case Told(ClusterInput.TimeOver(var number))
-                    when state instanceof ClusterState.Disarmed now
-                            && now.number() == number
-                            && counted.apply(number)
-                                    .filter(left -> left.compareTo(MOMENT) > 0)
+            case TimerFired(ClusterInput.DisarmExpired(var disarmNumber))
+                    when state instanceof ClusterState.Disarmed disarmed
+                            && disarmed.disarmCount() == disarmNumber
+                            && remainingDisarmTime.apply(disarmNumber)
+                                    .filter(remaining -> remaining.compareTo(EXPIRY_TOLERANCE) > 0)
                                     .isPresent() -> {
                 // This node has heard meanwhile that more time is left, and waits for the rest.
-                carryOutPending(state);
+                dispatchPending(state);
                 yield Effect().none();
             }
-            case Told(var input) -> run(state, input);
+            case TimerFired(var input) -> process(state, input);
             case SingletonEntity.Request<?, ?> _ -> Effect().unhandled();
         };
     }
 
     @Override
-    protected void carryOut(ClusterAction action) {
+    protected void dispatch(ClusterAction action) {
         switch (action) {
-            case ClusterAction.AwaitEnd(var number, var disarming) ->
-                    once(
+            case ClusterAction.ScheduleRearm(var disarmNumber, var period) ->
+                    scheduleOnce(
                             action,
-                            counted.apply(number).orElseGet(() -> left(disarming)),
-                            new Told(new ClusterInput.TimeOver(number)));
+                            remainingDisarmTime.apply(disarmNumber).orElseGet(() -> remainingByWallClock(period)),
+                            new TimerFired(new ClusterInput.DisarmExpired(disarmNumber)));
         }
     }
 
@@ -138,9 +139,9 @@ public final class ClusterEntity
      * What is left by this node's wall clock, but always enough to hear from nodes that have
      * counted.
      */
-    private static Duration left(Disarming disarming) {
-        var left = disarming.left(Instant.now());
-        var least = disarming.length().compareTo(UNTIL_TOLD) < 0 ? disarming.length() : UNTIL_TOLD;
-        return left.compareTo(least) > 0 ? left : least;
+    private static Duration remainingByWallClock(DisarmPeriod period) {
+        var remaining = period.remaining(Instant.now());
+        var minimum = period.duration().compareTo(COUNTDOWN_SYNC_TIME) < 0 ? period.duration() : COUNTDOWN_SYNC_TIME;
+        return remaining.compareTo(minimum) > 0 ? remaining : minimum;
     }
 }

@@ -1,8 +1,9 @@
 package dev.belay.entity;
 
+import dev.belay.model.WireName;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Singleton;
-import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RequestAudited;
 import dev.belay.entity.ClusterEntity.Message;
 import java.time.Instant;
 import java.util.List;
@@ -13,24 +14,24 @@ import org.apache.pekko.cluster.sharding.typed.javadsl.EntityTypeKey;
 import org.apache.pekko.persistence.typed.javadsl.Effect;
 
 /** Runs the rules of a {@link Singleton}, on any voter. */
-public final class SingletonEntity<I, E, S> extends DecidingEntity<Message, I, E, S, Void> {
+public final class SingletonEntity<I, E, S> extends StateMachineEntity<Message, I, E, S, Void> {
     /**
      * The sender waits for the outcome.
      *
-     * @param by who made the request; empty: Belay itself
+     * @param audit who made the request; empty: Belay itself
      */
-    public record Request<I, S>(I input, Optional<Asked> by, ActorRef<Reply<S>> replyTo)
+    public record Request<I, S>(I input, @WireName("by") Optional<RequestAudited> audit, ActorRef<Reply<S>> replyTo)
             implements Message {}
 
     private final Singleton<I, E, S> singleton;
 
-    private SingletonEntity(Shell<Message> shell, Singleton<I, E, S> singleton) {
-        super(shell, "cluster", singleton.id());
+    private SingletonEntity(EntityContext<Message> entityContext, Singleton<I, E, S> singleton) {
+        super(entityContext, "cluster", singleton.id());
         this.singleton = singleton;
     }
 
     public static <I, E, S> Behavior<Message> create(Singleton<I, E, S> singleton) {
-        return supervised(shell -> new SingletonEntity<>(shell, singleton));
+        return supervised(entityContext -> new SingletonEntity<>(entityContext, singleton));
     }
 
     public static EntityTypeKey<Message> key(String region) {
@@ -39,7 +40,7 @@ public final class SingletonEntity<I, E, S> extends DecidingEntity<Message, I, E
 
     @Override
     public S emptyState() {
-        return singleton.empty();
+        return singleton.emptyState();
     }
 
     @Override
@@ -48,7 +49,7 @@ public final class SingletonEntity<I, E, S> extends DecidingEntity<Message, I, E
     }
 
     @Override
-    protected List<Void> pending(S state) {
+    protected List<Void> pendingActions(S state) {
         return List.of();
     }
 
@@ -64,18 +65,18 @@ public final class SingletonEntity<I, E, S> extends DecidingEntity<Message, I, E
             return Effect().unhandled();
         }
         var request = (Request<I, S>) message;
-        return onBehalfOf(request.by(), () -> run(state, request.input(), request.replyTo()::tell));
+        return onBehalfOf(request.audit(), () -> process(state, request.input(), request.replyTo()::tell));
     }
 
     @Override
-    protected void carryOut(Void action) {
+    protected void dispatch(Void action) {
         throw new IllegalArgumentException("This entity has no actions");
     }
 
     @Override
     @SuppressWarnings("unchecked") // The class is checked.
-    protected String brief(Object value) {
-        return singleton.empty().getClass().isInstance(value)
+    protected String summarize(Object value) {
+        return singleton.emptyState().getClass().isInstance(value)
                 ? singleton.summary().apply((S) value)
                 : value.toString();
     }

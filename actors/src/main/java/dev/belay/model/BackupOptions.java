@@ -12,7 +12,7 @@ import java.util.Optional;
  */
 public record BackupOptions(
         String series, boolean acceptMount, boolean full, Optional<String> snapshot) {
-    public static final String SNAPSHOTS = "snapshot";
+    public static final String SNAPSHOT_SERIES = "snapshot";
 
     public static final BackupOptions MANUAL = new BackupOptions("manual", false);
     public static final BackupOptions DAILY = new BackupOptions("daily", false);
@@ -22,6 +22,6 @@ public record BackupOptions(
     }
 
     public static BackupOptions ofSnapshot(String name) {
-        return new BackupOptions(SNAPSHOTS, false, false, Optional.of(name));
+        return new BackupOptions(SNAPSHOT_SERIES, false, false, Optional.of(name));
     }
 }

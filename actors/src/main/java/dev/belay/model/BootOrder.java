@@ -17,10 +17,10 @@ public final class BootOrder {
 
     /** Returns the named devices and then the other CD drives; none if the VM boots a kernel. */
     public static List<Slots.Device> devices(VmSpec spec) {
-        var listed = names(spec).stream().flatMap(name -> named(spec, name));
+        var listedDevices = names(spec).stream().flatMap(name -> devicesNamed(spec, name));
         return spec.boot().isPresent()
                 ? List.of()
-                : Stream.concat(listed, Slots.cdroms(spec)).distinct().toList();
+                : Stream.concat(listedDevices, Slots.cdroms(spec)).distinct().toList();
     }
 
     /** Returns the name of the first disk in the order, even if it is detached. */
@@ -36,7 +36,7 @@ public final class BootOrder {
     }
 
     public static boolean isAttached(VmSpec spec, String name) {
-        return named(spec, name).findAny().isPresent();
+        return devicesNamed(spec, name).findAny().isPresent();
     }
 
     /** Returns whether a CD drive has this name, and no disk does. */
@@ -50,7 +50,7 @@ public final class BootOrder {
                 spec.bootOrder().stream().filter(name -> isAttached(spec, name)).toList());
     }
 
-    private static Stream<Slots.Device> named(VmSpec spec, String name) {
+    private static Stream<Slots.Device> devicesNamed(VmSpec spec, String name) {
         return Stream.concat(Slots.disks(spec), Slots.cdroms(spec))
                 .filter(device -> device.id().equals(name));
     }

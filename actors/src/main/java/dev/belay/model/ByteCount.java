@@ -13,10 +13,10 @@ public record ByteCount(long done, long total) {
 
     /** Returns a text such as "512.0 MiB of 20.0 GiB". A total of 0 is unknown. */
     public String text() {
-        return total == 0 ? text(done) : text(done) + " of " + text(total);
+        return total == 0 ? formatSize(done) : formatSize(done) + " of " + formatSize(total);
     }
 
-    private static String text(long bytes) {
+    private static String formatSize(long bytes) {
         double amount = bytes / 1024.0;
         int unit = 0;
         // Four digits keep the progress of a large disk visible.

@@ -22,8 +22,8 @@ public record CloudInit(
     }
 
     /** For a VM whose disks have been started by one of another name. */
-    public CloudInit startedAs(VmName earlier) {
+    public CloudInit withDefaultInstanceId(VmName originalName) {
         return new CloudInit(
-                hostname, sshKeys, userData, instance.or(() -> Optional.of(earlier.value())));
+                hostname, sshKeys, userData, instance.or(() -> Optional.of(originalName.value())));
     }
 }

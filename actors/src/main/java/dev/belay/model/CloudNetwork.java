@@ -19,9 +19,9 @@ public record CloudNetwork(
         Optional<String> address,
         Optional<String> gateway,
         List<String> dns) {
-    private static final Pattern IPV6 =
+    private static final Pattern IPV6_SETTING =
             Pattern.compile("::|dhcp6|static6|ipv6_|:\\p{XDigit}{1,4}/\\d");
-    private static final Pattern IPV4 =
+    private static final Pattern IPV4_SETTING =
             Pattern.compile(
                     "(?i)\\d\\.\\d{1,3}\\.\\d{1,3}\\.\\d|dhcp4\\W{1,9}(true|yes|on)|type\\W{1,9}dhcp4?\\b");
 
@@ -45,7 +45,7 @@ public record CloudNetwork(
     /** Whether {@code networkConfig} mentions IPv6 and nothing of IPv4. */
     public boolean configuresOnlyIpv6() {
         return networkConfig
-                .filter(IPV6.asPredicate().and(IPV4.asPredicate().negate()))
+                .filter(IPV6_SETTING.asPredicate().and(IPV4_SETTING.asPredicate().negate()))
                 .isPresent();
     }
 }

@@ -15,13 +15,13 @@ public enum CpuLevel {
     /** Every CPU with AVX2 has xsaveopt. Under emulation, Linux hangs at boot without it. */
     V3("avx avx2 bmi1 bmi2 f16c fma abm movbe xsave xsaveopt");
 
-    private final String added;
+    private final String addedFeatures;
 
-    CpuLevel(String added) {
-        this.added = added;
+    CpuLevel(String addedFeatures) {
+        this.addedFeatures = addedFeatures;
     }
 
-    public static Optional<CpuLevel> named(String name) {
+    public static Optional<CpuLevel> fromName(String name) {
         return Arrays.stream(values()).filter(level -> level.text().equals(name)).findFirst();
     }
 
@@ -39,7 +39,7 @@ public enum CpuLevel {
     public List<String> features() {
         return Arrays.stream(values())
                 .filter(level -> level.compareTo(this) <= 0)
-                .flatMap(level -> Stream.of(level.added.split(" ")))
+                .flatMap(level -> Stream.of(level.addedFeatures.split(" ")))
                 .toList();
     }
 }

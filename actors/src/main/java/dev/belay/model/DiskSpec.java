@@ -74,12 +74,12 @@ public record DiskSpec(
         this(name, kind, path, format, sizeMiB, readOnly, bus, false, false);
     }
 
-    public DiskSpec withFastPath(boolean wanted) {
-        return new DiskSpec(name, kind, path, format, sizeMiB, readOnly, bus, wanted, preallocate);
+    public DiskSpec withFastPath(boolean enabled) {
+        return new DiskSpec(name, kind, path, format, sizeMiB, readOnly, bus, enabled, preallocate);
     }
 
-    public DiskSpec withPreallocate(boolean wanted) {
-        return new DiskSpec(name, kind, path, format, sizeMiB, readOnly, bus, fastPath, wanted);
+    public DiskSpec withPreallocate(boolean enabled) {
+        return new DiskSpec(name, kind, path, format, sizeMiB, readOnly, bus, fastPath, enabled);
     }
 
     /** Whether the guest writes into the file at {@code path} itself. */
@@ -100,15 +100,15 @@ public record DiskSpec(
         return isFlash() || isTpm();
     }
 
-    public DiskSpec withFormat(String found) {
-        return new DiskSpec(name, kind, path, found, sizeMiB, readOnly, bus, fastPath, preallocate);
+    public DiskSpec withFormat(String newFormat) {
+        return new DiskSpec(name, kind, path, newFormat, sizeMiB, readOnly, bus, fastPath, preallocate);
     }
 
-    public DiskSpec withPath(String other) {
+    public DiskSpec withPath(String newPath) {
         return new DiskSpec(
                 name,
                 kind,
-                Optional.of(other),
+                Optional.of(newPath),
                 format,
                 sizeMiB,
                 readOnly,
@@ -117,8 +117,8 @@ public record DiskSpec(
                 preallocate);
     }
 
-    public DiskSpec withSizeMiB(int size) {
-        return new DiskSpec(name, kind, path, format, size, readOnly, bus, fastPath, preallocate);
+    public DiskSpec withSizeMiB(int newSizeMiB) {
+        return new DiskSpec(name, kind, path, format, newSizeMiB, readOnly, bus, fastPath, preallocate);
     }
 
     public DiskSpec withoutPath() {

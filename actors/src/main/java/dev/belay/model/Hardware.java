@@ -13,7 +13,7 @@ import java.util.stream.Stream;
  * @param cpu a {@link CpuLevel}, {@code host} or a QEMU model; empty: the server's setting
  * @param uuid the SMBIOS UUID, to which licenses are tied
  * @param rng whether the guest has a random number device
- * @param tpm whether the guest has a TPM 2.0. See {@link VmSpec#withSettled}
+ * @param tpm whether the guest has a TPM 2.0. See {@link VmSpec#withResolvedHardware}
  * @param generationId tells Windows, by changing, that its disks were rolled back
  * @param timeZone the zone of a Windows guest's hardware clock; empty: the server's
  * @param cpuFlags see {@link CpuFlags}. A request may include {@link #AUTO}
@@ -48,7 +48,7 @@ public record Hardware(
 
     /** Sets the CPU flags in their stored form. */
     public Hardware withFlags(List<String> flags) {
-        return withCpuFlags(Optional.of(CpuFlags.complete(flags)).filter(all -> !all.isEmpty()));
+        return withCpuFlags(Optional.of(CpuFlags.withDependencies(flags)).filter(allFlags -> !allFlags.isEmpty()));
     }
 
     public boolean hasRng() {
@@ -63,34 +63,34 @@ public record Hardware(
      * Turns a request into what is stored.
      *
      * @param base supplies what the request omits
-     * @param fresh supplies what is {@link #AUTO} and missing in {@code base}
+     * @param generated supplies what is {@link #AUTO} and missing in {@code base}
      */
-    public Hardware settled(Hardware base, Hardware fresh) {
+    public Hardware resolve(Hardware base, Hardware generated) {
         return new Hardware(
                         // A level stays, so that a server that is down does not lower it.
-                        settled(
+                        resolveValue(
                                 cpu,
                                 base.cpu
-                                        .filter(name -> CpuLevel.named(name).isPresent())
-                                        .or(fresh::cpu),
+                                        .filter(name -> CpuLevel.fromName(name).isPresent())
+                                        .or(generated::cpu),
                                 base.cpu),
-                        settled(uuid, base.uuid.or(fresh::uuid), base.uuid),
-                        rng.or(base::rng).filter(wanted -> wanted),
-                        tpm.or(base::tpm).filter(wanted -> wanted),
-                        settled(
+                        resolveValue(uuid, base.uuid.or(generated::uuid), base.uuid),
+                        rng.or(base::rng).filter(enabled -> enabled),
+                        tpm.or(base::tpm).filter(enabled -> enabled),
+                        resolveValue(
                                 generationId,
-                                base.generationId.or(fresh::generationId),
+                                base.generationId.or(generated::generationId),
                                 base.generationId),
                         timeZone,
                         cpuFlags)
-                .withFlags(settledFlags(base, fresh));
+                .withFlags(resolveFlags(base, generated));
     }
 
-    private List<String> settledFlags(Hardware base, Hardware fresh) {
-        var kept = base.flags().stream().filter(CpuFlags::isAutomatic).toList();
-        var automatic = kept.isEmpty() ? fresh.flags() : kept;
+    private List<String> resolveFlags(Hardware base, Hardware generated) {
+        var baseAutomaticFlags = base.flags().stream().filter(CpuFlags::isAutomatic).toList();
+        var automaticFlags = baseAutomaticFlags.isEmpty() ? generated.flags() : baseAutomaticFlags;
         return cpuFlags.orElse(base.flags()).stream()
-                .flatMap(flag -> flag.equals(AUTO) ? automatic.stream() : Stream.of(flag))
+                .flatMap(flag -> flag.equals(AUTO) ? automaticFlags.stream() : Stream.of(flag))
                 .toList();
     }
 
@@ -106,13 +106,13 @@ public record Hardware(
                 Optional.of(flags()));
     }
 
-    private static Optional<String> settled(
-            Optional<String> requested, Optional<String> automatic, Optional<String> omitted) {
+    private static Optional<String> resolveValue(
+            Optional<String> requested, Optional<String> valueIfAuto, Optional<String> valueIfOmitted) {
         if (requested.isEmpty()) {
-            return omitted;
+            return valueIfOmitted;
         }
         return requested.get().equals(AUTO)
-                ? automatic
+                ? valueIfAuto
                 : requested.filter(value -> !value.equals(NONE));
     }
 }

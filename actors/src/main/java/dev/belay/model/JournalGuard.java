@@ -32,10 +32,10 @@ public sealed interface JournalGuard {
      * No right and no lease for this incarnation until {@link Trusts}. Refused unless it is the
      * server's newest admitted one and is not fenced.
      */
-    record Doubts(ServerName server, Incarnation incarnation) implements JournalGuard {}
+    @WireName("Doubts") record Suspects(ServerName server, Incarnation incarnation) implements JournalGuard {}
 
     /**
-     * Ends the doubt: this incarnation may have rights and leases again. Refused as {@link Doubts}
+     * Ends the doubt: this incarnation may have rights and leases again. Refused as {@link Suspects}
      * is.
      */
     record Trusts(ServerName server, Incarnation incarnation) implements JournalGuard {}

@@ -17,12 +17,12 @@ public record LeaseTerms(Duration duration, Duration renewal, Duration margin) {
      * a process takes to start, join, and hear its partner again. It is the same on every server,
      * and long enough for any clock's drift to vanish in what is waited on top.
      */
-    public static final Duration KEPT = Duration.ofSeconds(20);
+    public static final Duration NODE_RESTART_GRACE = Duration.ofSeconds(20);
 
-    private static final Duration KEPT_IS_OVER = KEPT.plusSeconds(1);
+    private static final Duration NODE_RESTART_GRACE_WITH_MARGIN = NODE_RESTART_GRACE.plusSeconds(1);
 
     /** How long to wait until no lease of these terms can be live any more. */
-    public Duration proofWait() {
+    public Duration expiryWait() {
         return duration.plus(margin);
     }
 
@@ -31,12 +31,12 @@ public record LeaseTerms(Duration duration, Duration renewal, Duration margin) {
      *
      * @param leaseWait how long to wait until no lease is live
      */
-    public static Duration outliveWait(Duration leaseWait) {
-        return leaseWait.compareTo(KEPT_IS_OVER) > 0 ? leaseWait : KEPT_IS_OVER;
+    public static Duration vouchExpiryWait(Duration leaseWait) {
+        return leaseWait.compareTo(NODE_RESTART_GRACE_WITH_MARGIN) > 0 ? leaseWait : NODE_RESTART_GRACE_WITH_MARGIN;
     }
 
     /** The terms as they stand in the configuration file. */
-    public String inWords() {
+    public String toConfigString() {
         return "duration = %d ms, renew-interval = %d ms, margin = %d ms"
                 .formatted(duration.toMillis(), renewal.toMillis(), margin.toMillis());
     }

@@ -5,13 +5,13 @@ import java.util.Optional;
 /**
  * A backup or snapshot that a server found in a directory.
  *
- * @param folder its absolute path
+ * @param directory its absolute path
  * @param bytes the size of its own files
  * @param parent the backup that it depends on; empty for a full one
  * @param problem why it cannot be restored, as far as that shows without reading its images
  */
 public record ListedBackup(
-        String folder,
+        @WireName("folder") String directory,
         String created,
         String series,
         Optional<String> snapshot,
@@ -19,6 +19,6 @@ public record ListedBackup(
         Optional<String> parent,
         Optional<String> problem) {
     public String name() {
-        return folder.substring(folder.lastIndexOf('/') + 1);
+        return directory.substring(directory.lastIndexOf('/') + 1);
     }
 }

@@ -17,31 +17,31 @@ public record NicSpec(
         String bridge,
         String mac,
         Optional<String> address,
-        CardModel model,
+        NicModel model,
         boolean vhost,
         Optional<Integer> vlan,
         Ipv6 ipv6) {
     public static final int MAX_VLAN = 4094;
 
     public NicSpec(
-            String bridge, String mac, Optional<String> address, CardModel model, boolean vhost) {
+            String bridge, String mac, Optional<String> address, NicModel model, boolean vhost) {
         this(bridge, mac, address, model, vhost, Optional.empty(), Ipv6.DROPPED);
     }
 
-    public NicSpec(String bridge, String mac, Optional<String> address, CardModel model) {
+    public NicSpec(String bridge, String mac, Optional<String> address, NicModel model) {
         this(bridge, mac, address, model, false);
     }
 
     public NicSpec(String bridge, String mac, Optional<String> address) {
-        this(bridge, mac, address, CardModel.VIRTIO);
+        this(bridge, mac, address, NicModel.VIRTIO);
     }
 
-    public NicSpec withAddress(Optional<String> other) {
-        return new NicSpec(bridge, mac, other, model, vhost, vlan, ipv6);
+    public NicSpec withAddress(Optional<String> newAddress) {
+        return new NicSpec(bridge, mac, newAddress, model, vhost, vlan, ipv6);
     }
 
-    public NicSpec withMac(String other) {
-        return new NicSpec(bridge, other, address, model, vhost, vlan, ipv6);
+    public NicSpec withMac(String newMac) {
+        return new NicSpec(bridge, newMac, address, model, vhost, vlan, ipv6);
     }
 
     public NicSpec withVlan(int id) {

@@ -9,42 +9,42 @@ import java.util.Optional;
  *
  * @param purpose what the second server gets the VM for
  * @param host an address of the secondary's server that the primary's reaches
- * @param migration TCP port for memory; 0: it takes disks alone
- * @param disks TCP port of its NBD server
+ * @param migrationPort TCP port for memory; 0: it takes disks alone
+ * @param nbdPort TCP port of its NBD server
  * @param nics for each network card, in the spec's order
- * @param base the epoch after which nothing has changed its disks: its secondary or mirror of that
+ * @param baseEpoch the epoch after which nothing has changed its disks: its secondary or mirror of that
  *     epoch left them whole, with all that was acknowledged. Empty: they are worth nothing
  */
 public record PairAddress(
         PairPurpose purpose,
         String host,
-        int migration,
-        int disks,
+        @WireName("migration") int migrationPort,
+        @WireName("disks") int nbdPort,
         List<NicPorts> nics,
-        Optional<Epoch> base) {
+        @WireName("base") Optional<Epoch> baseEpoch) {
     public PairAddress {
         nics = List.copyOf(nics);
     }
 
     /** An address for lockstep. */
-    public PairAddress(String host, int migration, int disks, List<NicPorts> nics) {
-        this(PairPurpose.LOCKSTEP, host, migration, disks, nics, Optional.empty());
+    public PairAddress(String host, int migrationPort, int nbdPort, List<NicPorts> nics) {
+        this(PairPurpose.LOCKSTEP, host, migrationPort, nbdPort, nics, Optional.empty());
     }
 
-    public static PairAddress ofMirror(String host, int disks) {
-        return new PairAddress(PairPurpose.MIRROR, host, 0, disks, List.of(), Optional.empty());
+    public static PairAddress forMirror(String host, int nbdPort) {
+        return new PairAddress(PairPurpose.MIRROR, host, 0, nbdPort, List.of(), Optional.empty());
     }
 
     /**
-     * @param disks 0: the VM has none
+     * @param nbdPort 0: the VM has none
      */
-    public static PairAddress ofMigration(String host, int migration, int disks) {
+    public static PairAddress forMigration(String host, int migrationPort, int nbdPort) {
         return new PairAddress(
-                PairPurpose.MIGRATION, host, migration, disks, List.of(), Optional.empty());
+                PairPurpose.MIGRATION, host, migrationPort, nbdPort, List.of(), Optional.empty());
     }
 
-    public PairAddress basedOn(Optional<Epoch> epoch) {
-        return new PairAddress(purpose, host, migration, disks, nics, epoch);
+    public PairAddress withBaseEpoch(Optional<Epoch> epoch) {
+        return new PairAddress(purpose, host, migrationPort, nbdPort, nics, epoch);
     }
 
     public boolean isMirror() {

@@ -4,13 +4,13 @@ import java.util.regex.Pattern;
 
 /** A node's name: 1 to 40 of {@code a-z 0-9 -}, starting with a letter. Unique in the cluster. */
 public record ServerName(String value) {
-    private static final Pattern LEGAL = Pattern.compile("[a-z][a-z0-9-]{0,39}");
+    private static final Pattern VALID_NAME = Pattern.compile("[a-z][a-z0-9-]{0,39}");
 
     public ServerName {
-        if (!LEGAL.matcher(value).matches()) {
+        if (!VALID_NAME.matcher(value).matches()) {
             throw new IllegalArgumentException(
                     "Server names must be 1 to 40 characters (a-z, 0-9 or '-') and start with a letter, but got '"
-                            + Names.shown(value)
+                            + NameSanitizer.sanitize(value)
                             + "'");
         }
     }

@@ -34,13 +34,13 @@ public final class Slots {
     /**
      * A device that occupies a slot.
      *
-     * @param list the list of the specification that has it at {@code index}
+     * @param listName the list of the specification that has it at {@code index}
      * @param id its name or MAC address
      */
-    public record Device(String list, int index, String id, Bus bus, int defaultSlot) {
+    public record Device(String listName, int index, String id, Bus bus, int defaultSlot) {
         /** Returns its key in {@link VmSpec#slots}, which is its path in the specification. */
         public String key() {
-            return list + "[" + index + "]";
+            return listName + "[" + index + "]";
         }
 
         public int slotIn(VmSpec spec) {
@@ -48,7 +48,7 @@ public final class Slots {
         }
 
         public boolean isSameAs(Device other) {
-            return list.equals(other.list) && id.equals(other.id) && bus == other.bus;
+            return listName.equals(other.listName) && id.equals(other.id) && bus == other.bus;
         }
     }
 
@@ -58,11 +58,11 @@ public final class Slots {
         var disk = spec.disks().get(index);
         var bus = Bus.of(disk.bus());
         return new Device(
-                "disks", index, disk.name(), bus, bus == Bus.SATA ? sataDisks(spec, index) : index);
+                "disks", index, disk.name(), bus, bus == Bus.SATA ? countSataDisks(spec, index) : index);
     }
 
     public static Device cdrom(VmSpec spec, int index) {
-        int port = sataDisks(spec, spec.disks().size()) + index;
+        int port = countSataDisks(spec, spec.disks().size()) + index;
         return new Device("cdroms", index, spec.cdroms().get(index).name(), Bus.SATA, port);
     }
 
@@ -73,23 +73,23 @@ public final class Slots {
     /** Returns the disks that the guest sees. */
     public static Stream<Device> disks(VmSpec spec) {
         return IntStream.range(0, spec.disks().size())
-                .filter(k -> !spec.disks().get(k).isInternal())
-                .mapToObj(k -> disk(spec, k));
+                .filter(i -> !spec.disks().get(i).isInternal())
+                .mapToObj(i -> disk(spec, i));
     }
 
     public static Stream<Device> cdroms(VmSpec spec) {
-        return IntStream.range(0, spec.cdroms().size()).mapToObj(k -> cdrom(spec, k));
+        return IntStream.range(0, spec.cdroms().size()).mapToObj(i -> cdrom(spec, i));
     }
 
     public static List<Device> devices(VmSpec spec) {
-        var nics = IntStream.range(0, spec.nics().size()).mapToObj(k -> nic(spec, k));
+        var nics = IntStream.range(0, spec.nics().size()).mapToObj(i -> nic(spec, i));
         return Stream.concat(Stream.concat(disks(spec), cdroms(spec)), nics).toList();
     }
 
-    private static int sataDisks(VmSpec spec, int before) {
+    private static int countSataDisks(VmSpec spec, int endIndex) {
         return (int)
                 spec.disks().stream()
-                        .limit(before)
+                        .limit(endIndex)
                         .filter(disk -> disk.bus() == DiskBus.SATA)
                         .count();
     }

@@ -6,14 +6,14 @@ import java.util.List;
  * A completed backup, as the journal records it.
  *
  * @param server the one that wrote it
- * @param folder its absolute path on that server
+ * @param directory its absolute path on that server
  * @param mountPoint where the file system that holds it was mounted
  * @param fileSystem type and source of that file system, like {@code nfs4 nas:/backup}
  * @param removed names of the older backups that retention removed
  */
 public record StoredBackup(
         ServerName server,
-        String folder,
+        @WireName("folder") String directory,
         String mountPoint,
         String fileSystem,
         List<String> removed) {

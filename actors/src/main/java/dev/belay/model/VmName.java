@@ -6,13 +6,13 @@ import java.util.regex.Pattern;
  * A VM's name: 1 to 40 of {@code a-z 0-9 -}, starting with a letter. It is also its entity's id.
  */
 public record VmName(String value) {
-    private static final Pattern LEGAL = Pattern.compile("[a-z][a-z0-9-]{0,39}");
+    private static final Pattern VALID_NAME = Pattern.compile("[a-z][a-z0-9-]{0,39}");
 
     public VmName {
-        if (!LEGAL.matcher(value).matches()) {
+        if (!VALID_NAME.matcher(value).matches()) {
             throw new IllegalArgumentException(
                     "VM names must be 1 to 40 characters (a-z, 0-9 or '-') and start with a letter, but got '"
-                            + Names.shown(value)
+                            + NameSanitizer.sanitize(value)
                             + "'");
         }
     }

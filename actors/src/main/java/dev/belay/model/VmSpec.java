@@ -22,7 +22,7 @@ import java.util.stream.Stream;
  * @param guestAgent whether the guest has a device by which its host talks to the guest agent
  * @param screen whether the guest has a graphics card, a keyboard and a mouse. It may be empty in a
  *     user's request, until the VM is made; empty in one that exists: it is older than screens are
- * @param system what runs in it, which decides how its clock and processor look
+ * @param guestOs what runs in it, which decides how its clock and processor look
  * @param cdroms its CD drives
  * @param firmware what boots it. UEFI needs another type of machine, and keeps its variables in the
  *     guest's memory: they are there after a failover in lockstep, and gone after a cold start.
@@ -48,14 +48,14 @@ public record VmSpec(
         Optional<KernelBoot> boot,
         List<DiskSpec> disks,
         List<NicSpec> nics,
-        Level level,
+        ProtectionLevel level,
         Placement placement,
         int priority,
         Optional<Integer> latencyBudgetMillis,
-        Shutdown shutdown,
+        ShutdownPolicy shutdown,
         boolean guestAgent,
         Optional<Boolean> screen,
-        GuestSystem system,
+        @WireName("system") GuestOs guestOs,
         List<CdromSpec> cdroms,
         Firmware firmware,
         Optional<CloudInit> cloudInit,
@@ -66,7 +66,7 @@ public record VmSpec(
         Optional<String> description,
         List<String> tags,
         List<VmName> after,
-        Optional<Adopted> adopted,
+        Optional<AdoptedDomain> adopted,
         Map<String, Integer> slots,
         List<String> bootOrder,
         Optional<String> bootOnce)
@@ -90,14 +90,14 @@ public record VmSpec(
                 Optional.empty(),
                 List.of(),
                 List.of(),
-                Level.RESTART,
+                ProtectionLevel.RESTART,
                 Placement.ANYWHERE,
                 100,
                 Optional.empty(),
-                Shutdown.DEFAULT,
+                ShutdownPolicy.DEFAULT,
                 false,
                 Optional.empty(),
-                GuestSystem.LINUX,
+                GuestOs.LINUX,
                 List.of(),
                 Firmware.BIOS,
                 Optional.empty(),
@@ -119,17 +119,17 @@ public record VmSpec(
      * No guest sees them, so they may change while it runs; and no server needs to be able to do
      * them.
      */
-    public VmSpec withUnseenOf(VmSpec other) {
+    public VmSpec withManagementSettingsOf(VmSpec other) {
         return withLevel(other.level)
                 .withDescription(other.description)
                 .withTags(other.tags)
                 .withAfter(other.after)
                 .withPriority(other.priority)
-                .withShutdown(new Shutdown(other.shutdown.onPowerOff(), shutdown.seconds()));
+                .withShutdown(new ShutdownPolicy(other.shutdown.onPowerOff(), shutdown.seconds()));
     }
 
-    public VmSpec at(Level other) {
-        return withLevel(other);
+    public VmSpec atLevel(ProtectionLevel newLevel) {
+        return withLevel(newLevel);
     }
 
     /** Whether the VM has a disk of which each of its servers has a copy of its own. */
@@ -138,7 +138,7 @@ public record VmSpec(
     }
 
     public boolean runsOnXen() {
-        return adopted.filter(domain -> domain.driver() == Adopted.Driver.XEN).isPresent();
+        return adopted.filter(domain -> domain.driver() == AdoptedDomain.Driver.XEN).isPresent();
     }
 
     public boolean usesFastPath() {
@@ -154,21 +154,21 @@ public record VmSpec(
     }
 
     /** Takes an existing VM's {@link #vapic}, unless this specification asks for the opposite. */
-    public VmSpec withDefaultVapicOf(VmSpec vm) {
-        return withVapic(vapic.filter(wanted -> wanted != vm.hasVapic()).or(vm::vapic));
+    public VmSpec withDefaultVapicOf(VmSpec existing) {
+        return withVapic(vapic.filter(requested -> requested != existing.hasVapic()).or(existing::vapic));
     }
 
     /** Sets the hardware, and adds or removes the disk that stores the TPM's state. */
-    public VmSpec withSettled(Hardware settled) {
-        var kept = disks.stream().filter(disk -> settled.hasTpm() || !disk.isTpm());
-        var added =
-                Stream.of(DiskSpec.TPM_STATE).filter(_ -> settled.hasTpm() && tpmDisk().isEmpty());
-        return withHardware(settled).withDisks(Stream.concat(kept, added).toList());
+    public VmSpec withResolvedHardware(Hardware resolved) {
+        var keptDisks = disks.stream().filter(disk -> resolved.hasTpm() || !disk.isTpm());
+        var addedDisks =
+                Stream.of(DiskSpec.TPM_STATE).filter(_ -> resolved.hasTpm() && tpmDiskIndex().isEmpty());
+        return withHardware(resolved).withDisks(Stream.concat(keptDisks, addedDisks).toList());
     }
 
     /** The index of the disk with the TPM's state; empty: the VM has no TPM. */
-    public Optional<Integer> tpmDisk() {
-        return mirroredDisks().stream().filter(k -> disks.get(k).isTpm()).findFirst();
+    public Optional<Integer> tpmDiskIndex() {
+        return mirroredDiskIndexes().stream().filter(i -> disks.get(i).isTpm()).findFirst();
     }
 
     public boolean hasScreen() {
@@ -186,21 +186,21 @@ public record VmSpec(
     }
 
     /** The indexes of the mirrored disks. */
-    public List<Integer> mirroredDisks() {
+    public List<Integer> mirroredDiskIndexes() {
         return IntStream.range(0, disks.size())
-                .filter(k -> disks.get(k).kind() == DiskKind.MIRRORED)
+                .filter(i -> disks.get(i).kind() == DiskKind.MIRRORED)
                 .boxed()
                 .toList();
     }
 
     /** The indexes of the disks that lockstep rolls back at a takeover: all but the TPM's. */
-    public List<Integer> checkpointedDisks() {
-        return IntStream.range(0, disks.size()).filter(k -> !disks.get(k).isTpm()).boxed().toList();
+    public List<Integer> checkpointedDiskIndexes() {
+        return IntStream.range(0, disks.size()).filter(i -> !disks.get(i).isTpm()).boxed().toList();
     }
 
     /** The index of the disk with UEFI's variables; empty: the VM has no Secure Boot. */
-    public Optional<Integer> flash() {
-        return mirroredDisks().stream().filter(k -> disks.get(k).isFlash()).findFirst();
+    public Optional<Integer> flashDiskIndex() {
+        return mirroredDiskIndexes().stream().filter(i -> disks.get(i).isFlash()).findFirst();
     }
 
     /** The first address that the user gave. */
@@ -218,7 +218,7 @@ public record VmSpec(
      * Returns this specification with a value for {@link CloudNetwork#refreshNetwork}, if it uses
      * cloud-init and leaves that open.
      */
-    public VmSpec withDefaultRefresh(Optional<Boolean> refresh) {
+    public VmSpec withDefaultNetworkRefresh(Optional<Boolean> refresh) {
         return cloudInit.isEmpty() || cloudNetwork.refreshNetwork().isPresent()
                 ? this
                 : withCloudNetwork(
@@ -236,7 +236,7 @@ public record VmSpec(
     }
 
     /** Whether the VM, once it ran, has disks that some servers lack. */
-    public boolean keepsDisks() {
+    public boolean hasPersistentLocalDisks() {
         return isMirrored() || isPinned();
     }
 }

@@ -29,10 +29,10 @@ public final class BootClock {
     public static long nanos() {
         try (var arena = Arena.ofConfined()) {
             var timespec = arena.allocate(ValueLayout.JAVA_LONG, 2);
-            var failed = gettime(timespec);
-            if (failed != 0) {
+            var returnCode = gettime(timespec);
+            if (returnCode != 0) {
                 throw new IllegalStateException(
-                        "clock_gettime(CLOCK_BOOTTIME) failed with return value " + failed);
+                        "clock_gettime(CLOCK_BOOTTIME) failed with return value " + returnCode);
             }
             return timespec.getAtIndex(ValueLayout.JAVA_LONG, 0) * NANOS_PER_SECOND
                     + timespec.getAtIndex(ValueLayout.JAVA_LONG, 1);

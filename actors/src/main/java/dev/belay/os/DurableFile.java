@@ -21,13 +21,13 @@ public final class DurableFile {
     public static void write(Path path, byte[] content, FileAttribute<?>... attributes)
             throws IOException {
         var directory = path.toAbsolutePath().resolveSibling("");
-        var staged = path.resolveSibling(path.getFileName() + ".new");
+        var tempFile = path.resolveSibling(path.getFileName() + ".new");
         Files.createDirectories(directory);
         // A leftover would keep its own permissions.
-        Files.deleteIfExists(staged);
-        Files.write(Files.createFile(staged, attributes), content);
-        force(staged);
-        Files.move(staged, path, StandardCopyOption.ATOMIC_MOVE);
+        Files.deleteIfExists(tempFile);
+        Files.write(Files.createFile(tempFile, attributes), content);
+        force(tempFile);
+        Files.move(tempFile, path, StandardCopyOption.ATOMIC_MOVE);
         // The new name, too, has to survive a power cut.
         force(directory);
     }

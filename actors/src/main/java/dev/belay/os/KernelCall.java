@@ -18,12 +18,12 @@ final class KernelCall {
     static final int EAGAIN = 11;
 
     private static final Linker LINKER = Linker.nativeLinker();
-    private static final MemoryLayout STATE = Linker.Option.captureStateLayout();
+    private static final MemoryLayout CALL_STATE_LAYOUT = Linker.Option.captureStateLayout();
     private static final VarHandle ERRNO =
-            STATE.varHandle(MemoryLayout.PathElement.groupElement("errno"));
+            CALL_STATE_LAYOUT.varHandle(MemoryLayout.PathElement.groupElement("errno"));
 
     private static final MethodHandle CLOSE =
-            KernelCall.of(
+            KernelCall.downcall(
                     "close", FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.JAVA_INT));
 
     private KernelCall() {}
@@ -32,19 +32,19 @@ final class KernelCall {
         /**
          * Throws what a method handle may.
          *
-         * @param state the first argument of each call
+         * @param callState the first argument of each call
          */
-        T with(Arena arena, MemorySegment state) throws Throwable;
+        T call(Arena arena, MemorySegment callState) throws Throwable;
     }
 
     /**
      * How to call a function of the C library. The first argument of each call is where {@link
-     * #error} finds what went wrong.
+     * #errno} finds what went wrong.
      */
-    static MethodHandle of(String name, FunctionDescriptor shape, Linker.Option... options) {
+    static MethodHandle downcall(String name, FunctionDescriptor signature, Linker.Option... options) {
         return LINKER.downcallHandle(
                 LINKER.defaultLookup().findOrThrow(name),
-                shape,
+                signature,
                 Stream.concat(
                                 Stream.of(Linker.Option.captureCallState("errno")),
                                 Stream.of(options))
@@ -53,7 +53,7 @@ final class KernelCall {
 
     static <T> T run(Work<T> work) throws IOException {
         try (var arena = Arena.ofConfined()) {
-            return work.with(arena, arena.allocate(STATE));
+            return work.call(arena, arena.allocate(CALL_STATE_LAYOUT));
         } catch (IOException | RuntimeException | Error e) {
             throw e;
         } catch (Throwable e) {
@@ -64,12 +64,12 @@ final class KernelCall {
     /**
      * @param descriptor of a file or a socket
      */
-    static int close(MemorySegment state, int descriptor) throws Throwable {
-        return (int) CLOSE.invokeExact(state, descriptor);
+    static int close(MemorySegment callState, int descriptor) throws Throwable {
+        return (int) CLOSE.invokeExact(callState, descriptor);
     }
 
     /** The error number of the last call, if that failed. */
-    static int error(MemorySegment state) {
-        return (int) ERRNO.get(state, 0L);
+    static int errno(MemorySegment callState) {
+        return (int) ERRNO.get(callState, 0L);
     }
 }

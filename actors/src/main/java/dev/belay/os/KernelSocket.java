@@ -21,7 +21,7 @@ public final class KernelSocket implements AutoCloseable {
     private static final int NETLINK_ADD_MEMBERSHIP = 1;
 
     private static final MethodHandle SOCKET =
-            KernelCall.of(
+            KernelCall.downcall(
                     "socket",
                     FunctionDescriptor.of(
                             ValueLayout.JAVA_INT,
@@ -29,7 +29,7 @@ public final class KernelSocket implements AutoCloseable {
                             ValueLayout.JAVA_INT,
                             ValueLayout.JAVA_INT));
     private static final MethodHandle SETSOCKOPT =
-            KernelCall.of(
+            KernelCall.downcall(
                     "setsockopt",
                     FunctionDescriptor.of(
                             ValueLayout.JAVA_INT,
@@ -39,7 +39,7 @@ public final class KernelSocket implements AutoCloseable {
                             ValueLayout.ADDRESS,
                             ValueLayout.JAVA_INT));
     private static final MethodHandle SENDTO =
-            KernelCall.of(
+            KernelCall.downcall(
                     "sendto",
                     FunctionDescriptor.of(
                             ValueLayout.JAVA_LONG,
@@ -50,7 +50,7 @@ public final class KernelSocket implements AutoCloseable {
                             ValueLayout.ADDRESS,
                             ValueLayout.JAVA_INT));
     private static final MethodHandle RECV =
-            KernelCall.of(
+            KernelCall.downcall(
                     "recv",
                     FunctionDescriptor.of(
                             ValueLayout.JAVA_LONG,
@@ -59,7 +59,7 @@ public final class KernelSocket implements AutoCloseable {
                             ValueLayout.JAVA_LONG,
                             ValueLayout.JAVA_INT));
     private static final MethodHandle BIND =
-            KernelCall.of(
+            KernelCall.downcall(
                     "bind",
                     FunctionDescriptor.of(
                             ValueLayout.JAVA_INT,
@@ -67,69 +67,69 @@ public final class KernelSocket implements AutoCloseable {
                             ValueLayout.ADDRESS,
                             ValueLayout.JAVA_INT));
 
-    /** Nothing came for as long as {@link #waitFor} allows. */
-    public static final class NothingHeard extends IOException {
-        private NothingHeard() {
+    /** Nothing came for as long as {@link #setReceiveTimeout} allows. */
+    public static final class ReceiveTimeoutException extends IOException {
+        private ReceiveTimeoutException() {
             super("timed out waiting for the kernel");
         }
     }
 
-    private final int socket;
+    private final int descriptor;
 
-    private KernelSocket(int socket) {
-        this.socket = socket;
+    private KernelSocket(int descriptor) {
+        this.descriptor = descriptor;
     }
 
     /**
      * @param family as in socket(2), and the protocol too
      */
     public static KernelSocket open(int family, int protocol) throws IOException {
-        return KernelCall.run((_, state) ->
+        return KernelCall.run((_, callState) ->
                 new KernelSocket(
                         (int)
-                                checked(
+                                checkResult(
                                         "socket",
-                                        state,
+                                        callState,
                                         (int)
                                                 SOCKET.invokeExact(
-                                                        state,
+                                                        callState,
                                                         family,
                                                         SOCK_RAW_CLOEXEC,
                                                         protocol))));
     }
 
     /**
-     * @param patience how long {@link #receive} waits
+     * @param timeout how long {@link #receive} waits
      */
-    public void waitFor(Duration patience) throws IOException {
-        set(
+    public void setReceiveTimeout(Duration timeout) throws IOException {
+        setOption(
                 SOL_SOCKET,
                 SO_RCVTIMEO,
-                inOrder(2 * Long.BYTES)
-                        .putLong(patience.toSeconds())
-                        .putLong(patience.toNanosPart() / 1000L)
+                nativeOrderBuffer(2 * Long.BYTES)
+                        .putLong(timeout.toSeconds())
+                        .putLong(timeout.toNanosPart() / 1000L)
                         .flip());
     }
 
     /**
      * @param level as in setsockopt(2), and the name and the value too
      */
-    public void set(int level, int name, ByteBuffer value) throws IOException {
-        KernelCall.run((arena, state) -> set(state, level, name, copy(arena, value)));
+    public void setOption(int level, int name, ByteBuffer value) throws IOException {
+        KernelCall.run((arena, callState) -> setOption(callState, level, name, copyToNative(arena, value)));
     }
 
-    private long set(MemorySegment state, int level, int name, MemorySegment value)
+    private long setOption(MemorySegment callState, int level, int name, MemorySegment value)
             throws Throwable {
-        return checked(
+        return checkResult(
                 "setsockopt",
-                state,
+                callState,
                 (int)
                         SETSOCKOPT.invokeExact(
-                                state, socket, level, name, value, (int) value.byteSize()));
+                                callState, descriptor, level, name, value, (int) value.byteSize()));
     }
 
     /** An empty buffer in this machine's byte order, as the kernel wants it. */
-    private static ByteBuffer inOrder(int bytes) {
+    private static ByteBuffer nativeOrderBuffer(int bytes) {
         return ByteBuffer.allocate(bytes).order(ByteOrder.nativeOrder());
     }
 
@@ -137,10 +137,10 @@ public final class KernelSocket implements AutoCloseable {
      * @param address in the form that the socket's family has
      */
     public void bind(ByteBuffer address) throws IOException {
-        KernelCall.run((arena, state) -> {
-            var to = copy(arena, address);
-            return checked(
-                    "bind", state, (int) BIND.invokeExact(state, socket, to, (int) to.byteSize()));
+        KernelCall.run((arena, callState) -> {
+            var nativeAddress = copyToNative(arena, address);
+            return checkResult(
+                    "bind", callState, (int) BIND.invokeExact(callState, descriptor, nativeAddress, (int) nativeAddress.byteSize()));
         });
     }
 
@@ -149,13 +149,13 @@ public final class KernelSocket implements AutoCloseable {
      *
      * @param program for the kernel's filter machine (BPF), eight bytes for each instruction
      */
-    public void filter(long... program) throws IOException {
-        KernelCall.run((arena, state) -> {
+    public void attachFilter(long... program) throws IOException {
+        KernelCall.run((arena, callState) -> {
             var code = arena.allocateFrom(ValueLayout.JAVA_LONG, program);
             var filter = arena.allocate(2 * Long.BYTES, Long.BYTES);
             filter.set(ValueLayout.JAVA_SHORT, 0, (short) program.length);
             filter.set(ValueLayout.ADDRESS, Long.BYTES, code);
-            return set(state, SOL_SOCKET, SO_ATTACH_FILTER, filter);
+            return setOption(callState, SOL_SOCKET, SO_ATTACH_FILTER, filter);
         });
     }
 
@@ -164,8 +164,8 @@ public final class KernelSocket implements AutoCloseable {
      *
      * @param group one of the socket's netlink family
      */
-    public void join(int group) throws IOException {
-        set(SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, inOrder(Integer.BYTES).putInt(group).flip());
+    public void joinNetlinkGroup(int group) throws IOException {
+        setOption(SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, nativeOrderBuffer(Integer.BYTES).putInt(group).flip());
     }
 
     /**
@@ -174,51 +174,51 @@ public final class KernelSocket implements AutoCloseable {
      *     itself
      */
     public void send(ByteBuffer message, int flags, ByteBuffer address) throws IOException {
-        KernelCall.run((arena, state) -> {
-            var bytes = copy(arena, message);
-            var to = address.hasRemaining() ? copy(arena, address) : MemorySegment.NULL;
-            return checked(
+        KernelCall.run((arena, callState) -> {
+            var bytes = copyToNative(arena, message);
+            var nativeAddress = address.hasRemaining() ? copyToNative(arena, address) : MemorySegment.NULL;
+            return checkResult(
                     "send",
-                    state,
+                    callState,
                     (long)
                             SENDTO.invokeExact(
-                                    state,
-                                    socket,
+                                    callState,
+                                    descriptor,
                                     bytes,
                                     bytes.byteSize(),
                                     flags,
-                                    to,
-                                    (int) to.byteSize()));
+                                    nativeAddress,
+                                    (int) nativeAddress.byteSize()));
         });
     }
 
-    private static MemorySegment copy(Arena arena, ByteBuffer from) {
-        return arena.allocate(from.remaining(), Long.BYTES).copyFrom(MemorySegment.ofBuffer(from));
+    private static MemorySegment copyToNative(Arena arena, ByteBuffer source) {
+        return arena.allocate(source.remaining(), Long.BYTES).copyFrom(MemorySegment.ofBuffer(source));
     }
 
     /**
-     * @param most bytes
+     * @param maxBytes bytes
      * @return in this machine's byte order
      */
-    public ByteBuffer receive(int most) throws IOException {
-        return KernelCall.run((arena, state) -> {
-            var bytes = arena.allocate(most, Integer.BYTES);
+    public ByteBuffer receive(int maxBytes) throws IOException {
+        return KernelCall.run((arena, callState) -> {
+            var bytes = arena.allocate(maxBytes, Integer.BYTES);
             long length;
             do {
-                length = (long) RECV.invokeExact(state, socket, bytes, (long) most, 0);
-            } while (length < 0 && KernelCall.error(state) == KernelCall.EINTR);
-            checked("recv", state, length);
+                length = (long) RECV.invokeExact(callState, descriptor, bytes, (long) maxBytes, 0);
+            } while (length < 0 && KernelCall.errno(callState) == KernelCall.EINTR);
+            checkResult("recv", callState, length);
             return ByteBuffer.wrap(bytes.asSlice(0, length).toArray(ValueLayout.JAVA_BYTE))
                     .order(ByteOrder.nativeOrder());
         });
     }
 
-    private static long checked(String call, MemorySegment state, long result) throws IOException {
-        if (result < 0 && KernelCall.error(state) == KernelCall.EAGAIN) {
-            throw new NothingHeard();
+    private static long checkResult(String call, MemorySegment callState, long result) throws IOException {
+        if (result < 0 && KernelCall.errno(callState) == KernelCall.EAGAIN) {
+            throw new ReceiveTimeoutException();
         }
         if (result < 0) {
-            throw new IOException(call + " system call failed: error " + KernelCall.error(state));
+            throw new IOException(call + " system call failed: error " + KernelCall.errno(callState));
         }
         return result;
     }
@@ -226,7 +226,7 @@ public final class KernelSocket implements AutoCloseable {
     @Override
     public void close() {
         try {
-            int _ = KernelCall.run((_, state) -> KernelCall.close(state, socket));
+            int _ = KernelCall.run((_, callState) -> KernelCall.close(callState, descriptor));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -30,15 +30,15 @@ public final class NativeDigest extends MessageDigest {
             load("libcrypto.so.3").or(() -> load("libcrypto.so.1.1"));
 
     private record Library(
-            MethodHandle byName,
-            MethodHandle create,
-            MethodHandle free,
+            MethodHandle getDigestByName,
+            MethodHandle newContext,
+            MethodHandle freeContext,
             MethodHandle init,
             MethodHandle update,
             MethodHandle finish) {}
 
     private final Library library;
-    private final MemorySegment type;
+    private final MemorySegment digestType;
     private final MemorySegment context;
     private final MemorySegment buffer;
 
@@ -59,12 +59,12 @@ public final class NativeDigest extends MessageDigest {
         super(algorithm);
         this.library = library;
         var arena = Arena.ofAuto();
-        type =
+        digestType =
                 (MemorySegment)
-                        call(library.byName(), arena.allocateFrom(algorithm.replace("-", "")));
+                        call(library.getDigestByName(), arena.allocateFrom(algorithm.replace("-", "")));
         context =
-                ((MemorySegment) call(library.create()))
-                        .reinterpret(arena, unused -> call(library.free(), unused));
+                ((MemorySegment) call(library.newContext()))
+                        .reinterpret(arena, pointer -> call(library.freeContext(), pointer));
         buffer = arena.allocate(BUFFER_BYTES);
         engineReset();
     }
@@ -72,23 +72,23 @@ public final class NativeDigest extends MessageDigest {
     private static Optional<Library> load(String name) {
         try {
             var symbols = SymbolLookup.libraryLookup(name, Arena.global());
-            BiFunction<String, FunctionDescriptor, MethodHandle> find =
-                    (symbol, shape) ->
+            BiFunction<String, FunctionDescriptor, MethodHandle> lookup =
+                    (symbol, signature) ->
                             Linker.nativeLinker()
-                                    .downcallHandle(symbols.findOrThrow(symbol), shape);
+                                    .downcallHandle(symbols.findOrThrow(symbol), signature);
             var threePointers = FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS, ADDRESS);
             return Optional.of(
                     new Library(
-                            find.apply(
+                            lookup.apply(
                                     "EVP_get_digestbyname",
                                     FunctionDescriptor.of(ADDRESS, ADDRESS)),
-                            find.apply("EVP_MD_CTX_new", FunctionDescriptor.of(ADDRESS)),
-                            find.apply("EVP_MD_CTX_free", FunctionDescriptor.ofVoid(ADDRESS)),
-                            find.apply("EVP_DigestInit_ex", threePointers),
-                            find.apply(
+                            lookup.apply("EVP_MD_CTX_new", FunctionDescriptor.of(ADDRESS)),
+                            lookup.apply("EVP_MD_CTX_free", FunctionDescriptor.ofVoid(ADDRESS)),
+                            lookup.apply("EVP_DigestInit_ex", threePointers),
+                            lookup.apply(
                                     "EVP_DigestUpdate",
                                     FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS, JAVA_LONG)),
-                            find.apply("EVP_DigestFinal_ex", threePointers)));
+                            lookup.apply("EVP_DigestFinal_ex", threePointers)));
         } catch (IllegalArgumentException | IllegalCallerException | NoSuchElementException _) {
             return Optional.empty();
         }
@@ -115,10 +115,10 @@ public final class NativeDigest extends MessageDigest {
 
     @Override
     protected void engineUpdate(byte[] input, int offset, int length) {
-        for (int done = 0; done < length; done += BUFFER_BYTES) {
-            int part = Math.min(BUFFER_BYTES, length - done);
-            MemorySegment.copy(input, offset + done, buffer, ValueLayout.JAVA_BYTE, 0, part);
-            call(library.update(), context, buffer, (long) part);
+        for (int processed = 0; processed < length; processed += BUFFER_BYTES) {
+            int chunkSize = Math.min(BUFFER_BYTES, length - processed);
+            MemorySegment.copy(input, offset + processed, buffer, ValueLayout.JAVA_BYTE, 0, chunkSize);
+            call(library.update(), context, buffer, (long) chunkSize);
         }
     }
 
@@ -132,6 +132,6 @@ public final class NativeDigest extends MessageDigest {
 
     @Override
     protected void engineReset() {
-        call(library.init(), context, type, MemorySegment.NULL);
+        call(library.init(), context, digestType, MemorySegment.NULL);
     }
 }

@@ -8,41 +8,41 @@ import org.slf4j.LoggerFactory;
 /** Runs work again and again in a virtual thread of its own, so that no task delays another. */
 public final class PeriodicTask implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(PeriodicTask.class);
-    private static final Duration INTERVAL = Duration.ofSeconds(1);
+    private static final Duration DEFAULT_INTERVAL = Duration.ofSeconds(1);
 
     @FunctionalInterface
     public interface Work {
         void run() throws InterruptedException;
     }
 
-    private final String what;
+    private final String description;
     private final Work work;
-    private final Duration delay;
-    private final Supplier<Duration> pause;
+    private final Duration initialDelay;
+    private final Supplier<Duration> interval;
     private final Thread thread;
-    private boolean failedBefore; // Only the task's thread uses this.
+    private boolean lastRunFailed; // Only the task's thread uses this.
 
     /**
      * Creates a task that runs every second.
      *
-     * @param name of the thread
-     * @param what it does, as in "cannot …"
+     * @param threadName of the thread
+     * @param description it does, as in "cannot …"
      */
-    public PeriodicTask(String name, String what, Work work) {
-        this(name, what, INTERVAL, () -> INTERVAL, work);
+    public PeriodicTask(String threadName, String description, Work work) {
+        this(threadName, description, DEFAULT_INTERVAL, () -> DEFAULT_INTERVAL, work);
     }
 
     /**
-     * @param delay before the first run
-     * @param pause between the end of one run and the next
+     * @param initialDelay before the first run
+     * @param interval between the end of one run and the next
      */
     public PeriodicTask(
-            String name, String what, Duration delay, Supplier<Duration> pause, Work work) {
-        this.delay = delay;
-        this.pause = pause;
-        this.what = what;
+            String threadName, String description, Duration initialDelay, Supplier<Duration> interval, Work work) {
+        this.initialDelay = initialDelay;
+        this.interval = interval;
+        this.description = description;
         this.work = work;
-        this.thread = Thread.ofVirtual().name(name).unstarted(this::run);
+        this.thread = Thread.ofVirtual().name(threadName).unstarted(this::run);
     }
 
     public void start() {
@@ -56,10 +56,10 @@ public final class PeriodicTask implements AutoCloseable {
 
     private void run() {
         try {
-            Thread.sleep(delay);
+            Thread.sleep(initialDelay);
             while (true) {
                 runSafely();
-                Thread.sleep(pause.get());
+                Thread.sleep(interval.get());
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -70,12 +70,12 @@ public final class PeriodicTask implements AutoCloseable {
     private void runSafely() throws InterruptedException {
         try {
             work.run();
-            failedBefore = false;
+            lastRunFailed = false;
         } catch (RuntimeException e) {
-            if (!failedBefore) {
-                LOG.warn("cannot {}; will retry", what, e);
+            if (!lastRunFailed) {
+                LOG.warn("cannot {}; will retry", description, e);
             }
-            failedBefore = true;
+            lastRunFailed = true;
         }
     }
 }

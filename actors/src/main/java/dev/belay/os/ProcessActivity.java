@@ -8,12 +8,12 @@ import java.util.regex.Pattern;
 
 /** Detects from the kernel's counters whether a process is still working. */
 final class ProcessActivity {
-    private static final Pattern TRANSFERRED = Pattern.compile("[rw]char: (\\d+)");
+    private static final Pattern BYTE_COUNTER_PATTERN = Pattern.compile("[rw]char: (\\d+)");
 
     private final ProcessHandle process;
-    private String counters = "";
+    private String lastCounters = "";
     private TimeMark changedAt = TimeMark.now();
-    private long bytes;
+    private long bytesTransferred;
 
     ProcessActivity(ProcessHandle process) {
         this.process = process;
@@ -21,28 +21,28 @@ final class ProcessActivity {
 
     /** Reads the counters, and returns for how long they have not changed. */
     Duration idleTime() {
-        var io = io();
+        var ioCounters = readIoCounters();
         // The I/O counters omit sockets and the search for holes, but those take CPU time.
-        var now = io + process.info().totalCpuDuration();
-        if (!now.equals(counters)) {
-            counters = now;
+        var currentCounters = ioCounters + process.info().totalCpuDuration();
+        if (!currentCounters.equals(lastCounters)) {
+            lastCounters = currentCounters;
             changedAt = TimeMark.now();
-            bytes =
-                    TRANSFERRED
-                            .matcher(io)
+            bytesTransferred =
+                    BYTE_COUNTER_PATTERN
+                            .matcher(ioCounters)
                             .results()
-                            .mapToLong(found -> Long.parseLong(found.group(1)))
-                            .reduce(bytes, Math::max);
+                            .mapToLong(match -> Long.parseLong(match.group(1)))
+                            .reduce(bytesTransferred, Math::max);
         }
         return changedAt.elapsed();
     }
 
     /** Returns the bytes read or the bytes written, whichever was more at the last reading. */
-    long bytes() {
-        return bytes;
+    long bytesTransferred() {
+        return bytesTransferred;
     }
 
-    private String io() {
+    private String readIoCounters() {
         try {
             return Files.readString(Path.of("/proc/" + process.pid() + "/io"));
         } catch (IOException _) {

@@ -1,7 +1,7 @@
 package dev.belay.os;
 
 import dev.belay.os.Tool.OutputReader;
-import dev.belay.os.ToolMessages.Overflow;
+import dev.belay.os.ToolMessages.OverflowPolicy;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -16,19 +16,19 @@ import java.util.concurrent.TimeUnit;
 /** A program that {@link Tool} has started. Its output is read on background threads. */
 public final class RunningTool {
     private static final long POLL_MILLIS = 100;
-    private static final Duration EXIT_WAIT = Duration.ofSeconds(2);
+    private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(2);
 
     private final Process process;
     private final ToolMessages messages;
-    private final CompletableFuture<Boolean> messagesRead;
-    private final CompletableFuture<Boolean> outputRead;
+    private final CompletableFuture<Boolean> messageReadResult;
+    private final CompletableFuture<Boolean> outputReadResult;
 
-    RunningTool(Process process, String input, Optional<OutputReader> reader, Overflow overflow) {
+    RunningTool(Process process, String input, Optional<OutputReader> reader, OverflowPolicy overflow) {
         this.process = process;
         messages = new ToolMessages(overflow);
         var stdout = process.getInputStream();
-        messagesRead = read(reader.isEmpty() ? stdout : process.getErrorStream(), messages::read);
-        outputRead = reader.map(one -> read(stdout, draining(one))).orElse(messagesRead);
+        messageReadResult = readAsync(reader.isEmpty() ? stdout : process.getErrorStream(), messages::read);
+        outputReadResult = reader.map(outputReader -> readAsync(stdout, withDrain(outputReader))).orElse(messageReadResult);
         try (var stdin = process.getOutputStream()) {
             stdin.write(input.getBytes(StandardCharsets.UTF_8));
         } catch (IOException _) {
@@ -42,77 +42,77 @@ public final class RunningTool {
 
     /** Waits without a time limit for the exit and for the end of the output. */
     public Tool.Result finish() throws IOException, InterruptedException {
-        await(outputRead);
-        await(messagesRead);
+        await(outputReadResult);
+        await(messageReadResult);
         return new Tool.Result(process.waitFor(), messages.text());
     }
 
     /** Returns the output so far if it does not end in time: a child may keep the pipe open. */
     public String output(Duration timeout) {
-        outputEndsWithin(timeout);
+        awaitEndOfOutput(timeout);
         return messages.text();
     }
 
-    private boolean outputEndsWithin(Duration timeout) {
-        return messagesRead
+    private boolean awaitEndOfOutput(Duration timeout) {
+        return messageReadResult
                 .completeOnTimeout(false, timeout.toMillis(), TimeUnit.MILLISECONDS)
                 .join();
     }
 
-    Tool.Result finishWithin(Duration limit, String name) {
+    Tool.Result finishWithin(Duration timeout, String programName) {
         String failure;
         try {
-            if (process.waitFor(limit.toMillis(), TimeUnit.MILLISECONDS)) {
-                var output = outputEndsWithin(Duration.ofSeconds(1)) ? messages.text() : "";
+            if (process.waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS)) {
+                var output = awaitEndOfOutput(Duration.ofSeconds(1)) ? messages.text() : "";
                 return new Tool.Result(process.exitValue(), output);
             }
-            failure = " timed out after " + limit.toMillis() + " ms";
+            failure = " timed out after " + timeout.toMillis() + " ms";
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
             failure = " was interrupted";
         }
         process.destroyForcibly();
-        return new Tool.Result(-1, name + failure);
+        return new Tool.Result(-1, programName + failure);
     }
 
-    Tool.Result follow(Duration stallLimit, Tool.Listener listener)
+    Tool.Result monitor(Duration stallTimeout, Tool.Listener listener)
             throws IOException, InterruptedException {
         var activity = new ProcessActivity(process.toHandle());
         double fraction = 0;
-        long bytesAtFraction = 0;
+        long bytesAtLastUpdate = 0;
         while (!process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
-            if (activity.idleTime().compareTo(stallLimit) > 0) {
-                return new Tool.Result(-1, stalled(stallLimit));
+            if (activity.idleTime().compareTo(stallTimeout) > 0) {
+                return new Tool.Result(-1, stallMessage(stallTimeout));
             }
-            if (messages.fraction() > fraction) {
-                fraction = messages.fraction();
-                bytesAtFraction = activity.bytes();
+            if (messages.progressFraction() > fraction) {
+                fraction = messages.progressFraction();
+                bytesAtLastUpdate = activity.bytesTransferred();
             }
-            listener.running(new Tool.Status(fraction, activity.bytes() - bytesAtFraction));
+            listener.onProgress(new Tool.Status(fraction, activity.bytesTransferred() - bytesAtLastUpdate));
             // A failing program cuts its output short, and its own message is then the cause.
-            if (outputRead.isCompletedExceptionally()
+            if (outputReadResult.isCompletedExceptionally()
                     && !process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
-                await(outputRead);
+                await(outputReadResult);
             }
         }
-        var output = output(EXIT_WAIT);
+        var output = output(EXIT_TIMEOUT);
         if (process.exitValue() == 0) {
-            await(outputRead);
-            listener.running(new Tool.Status(1, 0));
+            await(outputReadResult);
+            listener.onProgress(new Tool.Status(1, 0));
         }
         return new Tool.Result(process.exitValue(), output);
     }
 
-    private static String stalled(Duration limit) {
+    private static String stallMessage(Duration timeout) {
         return "no progress for %s. Check that the storage is responding"
                 .formatted(
-                        limit.toMinutes() > 1
-                                ? limit.toMinutes() + " minutes"
-                                : limit.toMillis() + " ms");
+                        timeout.toMinutes() > 1
+                                ? timeout.toMinutes() + " minutes"
+                                : timeout.toMillis() + " ms");
     }
 
     /** If the reader closed the pipe, the program's SIGPIPE would hide the reader's error. */
-    private static OutputReader draining(OutputReader reader) {
+    private static OutputReader withDrain(OutputReader reader) {
         return stream -> {
             reader.read(
                     new BufferedInputStream(stream) {
@@ -123,7 +123,7 @@ public final class RunningTool {
         };
     }
 
-    private static CompletableFuture<Boolean> read(InputStream stream, OutputReader reader) {
+    private static CompletableFuture<Boolean> readAsync(InputStream stream, OutputReader reader) {
         var done = new CompletableFuture<Boolean>();
         Thread.ofPlatform()
                 .daemon()
@@ -139,10 +139,10 @@ public final class RunningTool {
         return done;
     }
 
-    private static void await(CompletableFuture<Boolean> reading)
+    private static void await(CompletableFuture<Boolean> readResult)
             throws IOException, InterruptedException {
         try {
-            reading.get();
+            readResult.get();
         } catch (ExecutionException e) {
             if (e.getCause() instanceof RuntimeException cause) {
                 throw cause;
@@ -155,7 +155,7 @@ public final class RunningTool {
     void kill() {
         if (process.destroyForcibly().isAlive()) {
             process.onExit()
-                    .completeOnTimeout(process, EXIT_WAIT.toMillis(), TimeUnit.MILLISECONDS)
+                    .completeOnTimeout(process, EXIT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                     .join();
         }
     }

@@ -16,16 +16,16 @@ public final class SparseFile {
     private static final int SEEK_DATA = 3;
 
     /** ZFS syncs its pool for each search in a file that is being written, so there are few. */
-    private static final long ZFS_STEP = 1L << 30;
+    private static final long ZFS_SEEK_STEP_BYTES = 1L << 30;
 
     private static final MethodHandle OPEN =
-            KernelCall.of(
+            KernelCall.downcall(
                     "open",
                     FunctionDescriptor.of(
                             ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.JAVA_INT),
                     Linker.Option.firstVariadicArg(2));
     private static final MethodHandle LSEEK =
-            KernelCall.of(
+            KernelCall.downcall(
                     "lseek",
                     FunctionDescriptor.of(
                             ValueLayout.JAVA_LONG,
@@ -36,7 +36,7 @@ public final class SparseFile {
     private static final int O_WRONLY = 1;
     private static final int EOPNOTSUPP = 95;
     private static final MethodHandle FALLOCATE =
-            KernelCall.of(
+            KernelCall.downcall(
                     "fallocate",
                     FunctionDescriptor.of(
                             ValueLayout.JAVA_INT,
@@ -48,7 +48,7 @@ public final class SparseFile {
     private SparseFile() {}
 
     private interface Work<T> {
-        T with(int descriptor, MemorySegment state) throws Throwable;
+        T call(int descriptor, MemorySegment callState) throws Throwable;
     }
 
     /**
@@ -56,26 +56,26 @@ public final class SparseFile {
      * that.
      */
     public static boolean allocate(Path file, long offset, long length) throws IOException {
-        return open(
+        return withOpenFile(
                 file,
                 O_WRONLY,
-                (opened, state) -> {
-                    int result = (int) FALLOCATE.invokeExact(state, opened, 0, offset, length);
-                    if (result != 0 && KernelCall.error(state) != EOPNOTSUPP) {
-                        throw failed("preallocated", file, state);
+                (descriptor, callState) -> {
+                    int result = (int) FALLOCATE.invokeExact(callState, descriptor, 0, offset, length);
+                    if (result != 0 && KernelCall.errno(callState) != EOPNOTSUPP) {
+                        throw ioError("preallocated", file, callState);
                     }
                     return result == 0;
                 });
     }
 
     /** The numbers of the chunks that are not all hole. On ZFS, some holes are included. */
-    public static BitSet data(Path file, long chunk) throws IOException {
-        return data(file, chunk, () -> {});
+    public static BitSet dataChunks(Path file, long chunkBytes) throws IOException {
+        return dataChunks(file, chunkBytes, () -> {});
     }
 
-    /** Like {@link #data(Path, long)}, and calls {@code searched} after each search. */
-    public static BitSet data(Path file, long chunk, Runnable searched) throws IOException {
-        return open(file, 0, (opened, state) -> chunks(file, opened, chunk, state, searched));
+    /** Like {@link #dataChunks(Path, long)}, and calls {@code afterSeek} after each search. */
+    public static BitSet dataChunks(Path file, long chunkBytes, Runnable afterSeek) throws IOException {
+        return withOpenFile(file, 0, (descriptor, callState) -> scanChunks(file, descriptor, chunkBytes, callState, afterSeek));
     }
 
     public static boolean isOnZfs(Path file) {
@@ -87,46 +87,46 @@ public final class SparseFile {
         }
     }
 
-    private static <T> T open(Path file, int mode, Work<T> work) throws IOException {
-        return KernelCall.run((arena, state) -> {
-            int opened =
+    private static <T> T withOpenFile(Path file, int mode, Work<T> work) throws IOException {
+        return KernelCall.run((arena, callState) -> {
+            int descriptor =
                     (int)
                             OPEN.invokeExact(
-                                    state, arena.allocateFrom(file.toString()), mode | O_CLOEXEC);
-            if (opened < 0) {
-                throw failed("opened", file, state);
+                                    callState, arena.allocateFrom(file.toString()), mode | O_CLOEXEC);
+            if (descriptor < 0) {
+                throw ioError("opened", file, callState);
             }
             try {
-                return work.with(opened, state);
+                return work.call(descriptor, callState);
             } finally {
-                int _ = KernelCall.close(state, opened);
+                int _ = KernelCall.close(callState, descriptor);
             }
         });
     }
 
-    private static BitSet chunks(
-            Path file, int opened, long chunk, MemorySegment state, Runnable searched)
+    private static BitSet scanChunks(
+            Path file, int descriptor, long chunkBytes, MemorySegment callState, Runnable afterSeek)
             throws Throwable {
-        var found = new BitSet();
-        long step = isOnZfs(file) ? Math.ceilDiv(ZFS_STEP, chunk) : 1;
-        long count = Math.ceilDiv(Files.size(file), chunk);
-        for (long at = 0; ; ) {
-            long data = (long) LSEEK.invokeExact(state, opened, at, SEEK_DATA);
-            if (data < 0 && KernelCall.error(state) == KernelCall.ENXIO) {
-                return found; // No data from there on.
+        var chunks = new BitSet();
+        long chunksPerSeek = isOnZfs(file) ? Math.ceilDiv(ZFS_SEEK_STEP_BYTES, chunkBytes) : 1;
+        long chunkCount = Math.ceilDiv(Files.size(file), chunkBytes);
+        for (long offset = 0; ; ) {
+            long dataOffset = (long) LSEEK.invokeExact(callState, descriptor, offset, SEEK_DATA);
+            if (dataOffset < 0 && KernelCall.errno(callState) == KernelCall.ENXIO) {
+                return chunks; // No data from there on.
             }
-            if (data < 0) {
-                throw failed("searched for holes", file, state);
+            if (dataOffset < 0) {
+                throw ioError("searched for holes", file, callState);
             }
-            long first = data / chunk;
-            long end = first + Math.clamp(count - first, 1, step);
-            found.set(Math.toIntExact(first), Math.toIntExact(end));
-            at = end * chunk;
-            searched.run();
+            long firstChunk = dataOffset / chunkBytes;
+            long endChunk = firstChunk + Math.clamp(chunkCount - firstChunk, 1, chunksPerSeek);
+            chunks.set(Math.toIntExact(firstChunk), Math.toIntExact(endChunk));
+            offset = endChunk * chunkBytes;
+            afterSeek.run();
         }
     }
 
-    private static IOException failed(String what, Path file, MemorySegment state) {
-        return new IOException(file + " cannot be " + what + ": error " + KernelCall.error(state));
+    private static IOException ioError(String operation, Path file, MemorySegment callState) {
+        return new IOException(file + " cannot be " + operation + ": error " + KernelCall.errno(callState));
     }
 }

@@ -1,6 +1,6 @@
 package dev.belay.os;
 
-import dev.belay.os.ToolMessages.Overflow;
+import dev.belay.os.ToolMessages.OverflowPolicy;
 import java.io.IOException;
 import java.io.InputStream;
 import java.lang.ProcessBuilder.Redirect;
@@ -17,11 +17,11 @@ import java.util.Optional;
  */
 public final class Tool {
     /** Allows for flushing a large page cache to slow storage, which looks like a stall. */
-    public static final Duration STALL_LIMIT = Duration.ofMinutes(30);
+    public static final Duration STALL_TIMEOUT = Duration.ofMinutes(30);
 
     private final ProcessBuilder builder;
     private String input = "";
-    private Duration stallLimit = STALL_LIMIT;
+    private Duration stallTimeout = STALL_TIMEOUT;
     private Optional<OutputReader> reader = Optional.empty();
 
     private Tool(List<String> command) {
@@ -31,7 +31,7 @@ public final class Tool {
     /** Follows a running program. */
     public interface Listener {
         /** Is called several times a second on the caller's thread. Throwing kills the program. */
-        void running(Status status) throws IOException;
+        void onProgress(Status status) throws IOException;
     }
 
     /** Consumes a program's standard output as it arrives. */
@@ -44,12 +44,12 @@ public final class Tool {
      * How far a program is.
      *
      * @param fraction from 0 to 1, as last printed by {@code qemu-img -p}
-     * @param bytesSince the bytes that it has read or written since then
+     * @param bytesSinceUpdate the bytes that it has read or written since then
      */
-    public record Status(double fraction, long bytesSince) {
+    public record Status(double fraction, long bytesSinceUpdate) {
         /** Estimates how much of a total is done. qemu-img itself reports only each percent. */
-        public long bytesOf(long total) {
-            return Math.min(total, (long) (fraction * total) + Math.min(bytesSince, total / 100));
+        public long processedBytes(long totalBytes) {
+            return Math.min(totalBytes, (long) (fraction * totalBytes) + Math.min(bytesSinceUpdate, totalBytes / 100));
         }
     }
 
@@ -57,12 +57,12 @@ public final class Tool {
      * @param output standard output and error together
      */
     public record Result(int status, String output) {
-        public boolean ok() {
+        public boolean isSuccess() {
             return status == 0;
         }
 
         /** For people: what it said last, in one line. */
-        public String complaint() {
+        public String errorMessage() {
             var lines = output.strip().lines().toList();
             return lines.isEmpty() ? "exit status " + status : String.join("; ", lines);
         }
@@ -92,14 +92,14 @@ public final class Tool {
     }
 
     /** Streams standard output of any length. The result then holds only standard error. */
-    public Tool withOutput(OutputReader output) {
+    public Tool withOutputReader(OutputReader outputReader) {
         builder.redirectErrorStream(false);
-        reader = Optional.of(output);
+        reader = Optional.of(outputReader);
         return this;
     }
 
-    public Tool withStallLimit(Duration limit) {
-        stallLimit = limit;
+    public Tool withStallTimeout(Duration timeout) {
+        stallTimeout = timeout;
         return this;
     }
 
@@ -110,19 +110,19 @@ public final class Tool {
 
     /** Starts the program, sends its input, and collects its output in the background. */
     public RunningTool start() throws IOException {
-        return new RunningTool(spawn(), input, reader, Overflow.DISCARD);
+        return new RunningTool(spawn(), input, reader, OverflowPolicy.DISCARD);
     }
 
-    public static Result run(Duration limit, List<String> command) {
-        return run(limit, "", command);
+    public static Result run(Duration timeout, List<String> command) {
+        return run(timeout, "", command);
     }
 
     /** A program that cannot be started at all or takes too long answers with status -1. */
-    public static Result run(Duration limit, String input, List<String> command) {
+    public static Result run(Duration timeout, String input, List<String> command) {
         var tool = of(command);
         try {
-            return new RunningTool(tool.spawn(), input, Optional.empty(), Overflow.CLOSE_PIPE)
-                    .finishWithin(limit, command.getFirst());
+            return new RunningTool(tool.spawn(), input, Optional.empty(), OverflowPolicy.CLOSE_PIPE)
+                    .finishWithin(timeout, command.getFirst());
         } catch (IOException e) {
             return tool.startFailure(e);
         }
@@ -146,19 +146,19 @@ public final class Tool {
      * must {@code exec} the program, as {@code nice} does.
      */
     public Result run(Listener listener) throws IOException {
-        RunningTool running;
+        RunningTool runningTool;
         try {
-            running = start();
+            runningTool = start();
         } catch (IOException e) {
             return startFailure(e);
         }
         try {
-            return running.follow(stallLimit, listener);
+            return runningTool.monitor(stallTimeout, listener);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return new Result(-1, "it was canceled");
         } finally {
-            running.kill();
+            runningTool.kill();
         }
     }
 
@@ -167,7 +167,7 @@ public final class Tool {
     }
 
     /** A word of a command line that people can copy, whatever is in it. */
-    public static String word(String text) {
+    public static String shellQuote(String text) {
         return text.matches("[A-Za-z0-9_./+:@%=-]+")
                 ? text
                 : "'" + text.replace("'", "'\\''") + "'";

@@ -15,53 +15,53 @@ final class ToolMessages {
     private static final int MAX_PROGRESS_CHARS = 24;
 
     /** What happens to output beyond the limit. */
-    enum Overflow {
+    enum OverflowPolicy {
         DISCARD,
         /** Makes the program fail, for callers that would misread truncated output. */
         CLOSE_PIPE
     }
 
-    private final Overflow overflow;
+    private final OverflowPolicy overflowPolicy;
     private final StringBuilder text = new StringBuilder();
-    private double fraction;
+    private double progressFraction;
 
-    ToolMessages(Overflow overflow) {
-        this.overflow = overflow;
+    ToolMessages(OverflowPolicy overflowPolicy) {
+        this.overflowPolicy = overflowPolicy;
     }
 
     void read(InputStream stream) {
         var chunk = new char[1024];
         try (var in = new InputStreamReader(stream, StandardCharsets.UTF_8)) {
             int length = in.read(chunk);
-            while (length >= 0 && addAll(new String(chunk, 0, length))) {
+            while (length >= 0 && appendChunk(new String(chunk, 0, length))) {
                 length = in.read(chunk);
             }
         } catch (IOException e) {
-            addAll("its output could not be read: " + e.getMessage());
+            appendChunk("its output could not be read: " + e.getMessage());
         }
     }
 
     /** Returns whether to keep reading. */
-    private synchronized boolean addAll(String chunk) {
-        chunk.chars().forEach(next -> add((char) next));
-        return overflow == Overflow.DISCARD || text.length() < MAX_CHARS;
+    private synchronized boolean appendChunk(String chunk) {
+        chunk.chars().forEach(character -> appendChar((char) character));
+        return overflowPolicy == OverflowPolicy.DISCARD || text.length() < MAX_CHARS;
     }
 
-    private void add(char next) {
+    private void appendChar(char character) {
         if (text.length() < MAX_CHARS) {
-            text.append(next);
+            text.append(character);
         }
-        if (next == '\r') {
+        if (character == '\r') {
             var progress = PROGRESS.matcher(text);
             if (progress.find(Math.max(0, text.length() - MAX_PROGRESS_CHARS))) {
-                fraction = Math.min(1, Double.parseDouble(progress.group(1)) / 100);
+                progressFraction = Math.min(1, Double.parseDouble(progress.group(1)) / 100);
                 text.setLength(progress.start());
             }
         }
     }
 
-    synchronized double fraction() {
-        return fraction;
+    synchronized double progressFraction() {
+        return progressFraction;
     }
 
     synchronized String text() {

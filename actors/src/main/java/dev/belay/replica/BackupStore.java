@@ -11,11 +11,11 @@ public interface BackupStore {
     CompletionStage<List<ListedBackup>> list(VmName vm, String vmIds, List<String> targets);
 
     /** Verifies a backup and its chain. The last line has its {@code specification}. */
-    CompletionStage<GuestLine> verify(String folder);
+    CompletionStage<GuestChannel> verify(String directory);
 
     /** Removes a backup. Its files stay for as long as later backups depend on them. */
-    CompletionStage<Void> remove(String folder);
+    CompletionStage<Void> remove(String directory);
 
     /** Sets what retention and {@link #remove} consult before they delete a backup. */
-    void guardWith(RemovalGuard guard);
+    void setRemovalGuard(RemovalGuard guard);
 }

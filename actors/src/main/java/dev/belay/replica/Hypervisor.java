@@ -1,4 +1,4 @@
 package dev.belay.replica;
 
 /** What runs VMs on this server, by its three sides. */
-public record Hypervisor(Replicas replicas, PairWork pairs, ServerLook look) {}
+public record Hypervisor(Replicas replicas, PairOperations pairs, ServerInspector inspector) {}

@@ -2,25 +2,25 @@ package dev.belay.replica;
 
 /** A hypervisor could not do what it was told; the message says what to do about it. */
 public final class HypervisorException extends RuntimeException {
-    private final boolean elsewhere;
+    private final boolean retryableElsewhere;
     private final boolean neverRan;
-    private final boolean undone;
+    private final boolean rolledBack;
 
     /**
-     * @param elsewhere whether another server may well succeed where this one did not
+     * @param retryableElsewhere whether another server may well succeed where this one did not
      */
-    public HypervisorException(String message, boolean elsewhere) {
+    public HypervisorException(String message, boolean retryableElsewhere) {
         super(message);
-        this.elsewhere = elsewhere;
+        this.retryableElsewhere = retryableElsewhere;
         this.neverRan = false;
-        this.undone = true;
+        this.rolledBack = true;
     }
 
-    private HypervisorException(HypervisorException why, boolean neverRan, boolean undone) {
-        super(why.getMessage(), why);
-        this.elsewhere = why.elsewhere;
+    private HypervisorException(HypervisorException cause, boolean neverRan, boolean rolledBack) {
+        super(cause.getMessage(), cause);
+        this.retryableElsewhere = cause.retryableElsewhere;
         this.neverRan = neverRan;
-        this.undone = undone;
+        this.rolledBack = rolledBack;
     }
 
     /**
@@ -28,8 +28,8 @@ public final class HypervisorException extends RuntimeException {
      * The VM's disks hold what they held before, so it may start from other copies of them: to be
      * said only when it is sure.
      */
-    public HypervisorException neverRan() {
-        return new HypervisorException(this, true, undone);
+    public HypervisorException withGuestNeverRan() {
+        return new HypervisorException(this, true, rolledBack);
     }
 
     /** False: it may have run, as far as is known. */
@@ -39,17 +39,17 @@ public final class HypervisorException extends RuntimeException {
 
     /**
      * Of a failed raise: the primary could not be made an ordinary running replica again. Its guest
-     * may stand still until {@link PairWork#goSolo}.
+     * may stand still until {@link PairOperations#goSolo}.
      */
-    public HypervisorException notUndone() {
+    public HypervisorException withRollbackFailed() {
         return new HypervisorException(this, neverRan, false);
     }
 
-    public boolean isUndone() {
-        return undone;
+    public boolean isRolledBack() {
+        return rolledBack;
     }
 
-    public boolean worthTryingElsewhere() {
-        return elsewhere;
+    public boolean isRetryableElsewhere() {
+        return retryableElsewhere;
     }
 }

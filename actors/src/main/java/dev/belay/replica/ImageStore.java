@@ -14,33 +14,33 @@ import java.util.function.Supplier;
 public interface ImageStore {
     /** Takes an image into the cluster that is whole on this server. */
     @FunctionalInterface
-    interface Admission {
+    interface Registrar {
         /**
          * Waits for the outcome, and fails if that stays unknown.
          *
          * @return why the cluster does not take it; empty: it does
          */
-        Optional<String> admit(ClusterImage image);
+        Optional<String> register(ClusterImage image);
     }
 
     /** Opens an image that is whole here, for a server that lacks it. */
-    CompletionStage<GuestLine> read(ClusterImage image);
+    CompletionStage<GuestChannel> read(ClusterImage image);
 
     /** Waits until the image has come, and is the one that was meant. Otherwise nothing is left. */
-    void take(ClusterImage image, InputStream bytes) throws IOException;
+    void receive(ClusterImage image, InputStream bytes) throws IOException;
 
     /**
      * Removes what belongs to none of these images, and was needed by nobody for a while.
      *
-     * @param named what VMs' specifications name; asked only if that matters
+     * @param referencedImages what VMs' specifications name; asked only if that matters
      * @return those that are not whole here
      */
-    List<ClusterImage> keep(List<ClusterImage> images, Supplier<Set<String>> named)
+    List<ClusterImage> reconcile(List<ClusterImage> images, Supplier<Set<String>> referencedImages)
             throws IOException;
 
     /**
      * What each image lacks here, by its {@link ClusterImage#reference}: a sentence for people, or
      * nothing if it is whole. Quick; any thread.
      */
-    Map<String, String> lacking();
+    Map<String, String> problems();
 }

@@ -16,26 +16,26 @@ import java.util.stream.Stream;
 
 /** Keeps the load of this server and its VMs for a day, in bounded memory. Thread-safe. */
 public final class LoadHistory {
-    public static final Duration INTERVAL = Duration.ofSeconds(10);
-    private static final long COARSE_SECONDS = 300;
-    private static final int HOUR = 360;
-    private static final int DAY = 288;
+    public static final Duration SAMPLE_INTERVAL = Duration.ofSeconds(10);
+    private static final long COARSE_PERIOD_SECONDS = 300;
+    private static final int SAMPLES_PER_HOUR = 360;
+    private static final int PERIODS_PER_DAY = 288;
     private static final int LOW_SPACE_PERCENT = 10;
 
     /**
      * Running totals at one moment.
      *
-     * @param instance changes when the totals start over
+     * @param generation changes when the totals start over
      * @param cpuSeconds busy time, divided by the number of CPUs
      */
     public record Counters(
-            long instance,
+            long generation,
             double cpuSeconds,
             long memoryBytes,
-            long diskRead,
-            long diskWritten,
-            long received,
-            long sent) {}
+            long diskReadBytes,
+            long diskWrittenBytes,
+            long receivedBytes,
+            long sentBytes) {}
 
     /**
      * @param nanos a monotonic clock
@@ -49,117 +49,117 @@ public final class LoadHistory {
             long diskTotalBytes) {}
 
     private static final class Series {
-        private final Deque<LoadSample> hour = new ArrayDeque<>();
-        private final Deque<LoadSample> day = new ArrayDeque<>();
+        private final Deque<LoadSample> lastHour = new ArrayDeque<>();
+        private final Deque<LoadSample> lastDay = new ArrayDeque<>();
 
         void add(LoadSample sample) {
-            if (!hour.isEmpty() && period(hour.getLast()) != period(sample)) {
-                keep(day, currentPeriod(), DAY);
+            if (!lastHour.isEmpty() && periodIndex(lastHour.getLast()) != periodIndex(sample)) {
+                addBounded(lastDay, currentPeriodAverage(), PERIODS_PER_DAY);
             }
-            keep(hour, sample, HOUR);
+            addBounded(lastHour, sample, SAMPLES_PER_HOUR);
         }
 
-        LoadSample currentPeriod() {
-            var last = hour.getLast();
-            var samples = hour.stream().filter(one -> period(one) == period(last)).toList();
+        LoadSample currentPeriodAverage() {
+            var lastSample = lastHour.getLast();
+            var samples = lastHour.stream().filter(sample -> periodIndex(sample) == periodIndex(lastSample)).toList();
             return new LoadSample(
-                    period(last) * COARSE_SECONDS,
+                    periodIndex(lastSample) * COARSE_PERIOD_SECONDS,
                     samples.stream().mapToDouble(LoadSample::cpuPercent).average().orElse(0),
                     mean(samples, LoadSample::memoryBytes),
                     mean(samples, LoadSample::diskReadBytes),
                     mean(samples, LoadSample::diskWriteBytes),
                     mean(samples, LoadSample::networkInBytes),
                     mean(samples, LoadSample::networkOutBytes),
-                    last.diskFreeBytes(),
-                    last.diskTotalBytes());
+                    lastSample.diskFreeBytes(),
+                    lastSample.diskTotalBytes());
         }
 
-        private static long period(LoadSample sample) {
-            return sample.at() / COARSE_SECONDS;
+        private static long periodIndex(LoadSample sample) {
+            return sample.at() / COARSE_PERIOD_SECONDS;
         }
 
         private static long mean(List<LoadSample> samples, ToLongFunction<LoadSample> value) {
             return (long) samples.stream().mapToLong(value).average().orElse(0);
         }
 
-        private static void keep(Deque<LoadSample> samples, LoadSample next, int most) {
-            samples.add(next);
-            if (samples.size() > most) {
+        private static void addBounded(Deque<LoadSample> samples, LoadSample sample, int maxSize) {
+            samples.add(sample);
+            if (samples.size() > maxSize) {
                 samples.remove();
             }
         }
     }
 
     /** The server's own series has an empty key. */
-    private final Map<Optional<VmName>, Series> all = new HashMap<>();
+    private final Map<Optional<VmName>, Series> seriesByVm = new HashMap<>();
 
-    private Optional<Reading> last = Optional.empty();
+    private Optional<Reading> lastReading = Optional.empty();
 
-    public synchronized void add(Reading now) {
-        last.filter(before -> now.nanos() > before.nanos())
-                .ifPresent(before -> {
-                    double seconds = (now.nanos() - before.nanos()) / 1e9;
-                    add(Optional.empty(), before.server(), now.server(), seconds, now);
-                    now.vms()
+    public synchronized void add(Reading current) {
+        lastReading.filter(previous -> current.nanos() > previous.nanos())
+                .ifPresent(previous -> {
+                    double elapsedSeconds = (current.nanos() - previous.nanos()) / 1e9;
+                    add(Optional.empty(), previous.server(), current.server(), elapsedSeconds, current);
+                    current.vms()
                             .forEach((vm, counters) ->
-                                    Optional.ofNullable(before.vms().get(vm))
-                                            .filter(old -> old.instance() == counters.instance())
-                                            .ifPresent(old ->
+                                    Optional.ofNullable(previous.vms().get(vm))
+                                            .filter(oldCounters -> oldCounters.generation() == counters.generation())
+                                            .ifPresent(oldCounters ->
                                                     add(
                                                             Optional.of(vm),
-                                                            old,
+                                                            oldCounters,
                                                             counters,
-                                                            seconds,
-                                                            now)));
+                                                            elapsedSeconds,
+                                                            current)));
                 });
-        last = Optional.of(now);
-        all.values()
+        lastReading = Optional.of(current);
+        seriesByVm.values()
                 .removeIf(series ->
-                        series.hour.getLast().at()
-                                < now.at().getEpochSecond() - DAY * COARSE_SECONDS);
+                        series.lastHour.getLast().at()
+                                < current.at().getEpochSecond() - PERIODS_PER_DAY * COARSE_PERIOD_SECONDS);
     }
 
     private void add(
-            Optional<VmName> key, Counters old, Counters now, double seconds, Reading reading) {
+            Optional<VmName> key, Counters oldCounters, Counters current, double elapsedSeconds, Reading reading) {
         // A total falls when a device disappears.
         ToLongFunction<ToLongFunction<Counters>> rate =
-                total ->
+                counter ->
                         Math.max(
                                 0,
                                 Math.round(
-                                        (total.applyAsLong(now) - total.applyAsLong(old))
-                                                / seconds));
-        double cpu =
+                                        (counter.applyAsLong(current) - counter.applyAsLong(oldCounters))
+                                                / elapsedSeconds));
+        double cpuPercent =
                 Math.clamp(
-                        Math.round(1000 * (now.cpuSeconds() - old.cpuSeconds()) / seconds) / 10.0,
+                        Math.round(1000 * (current.cpuSeconds() - oldCounters.cpuSeconds()) / elapsedSeconds) / 10.0,
                         0,
                         100);
-        all.computeIfAbsent(key, _ -> new Series())
+        seriesByVm.computeIfAbsent(key, _ -> new Series())
                 .add(
                         new LoadSample(
                                 reading.at().getEpochSecond(),
-                                cpu,
-                                now.memoryBytes(),
-                                rate.applyAsLong(Counters::diskRead),
-                                rate.applyAsLong(Counters::diskWritten),
-                                rate.applyAsLong(Counters::received),
-                                rate.applyAsLong(Counters::sent),
+                                cpuPercent,
+                                current.memoryBytes(),
+                                rate.applyAsLong(Counters::diskReadBytes),
+                                rate.applyAsLong(Counters::diskWrittenBytes),
+                                rate.applyAsLong(Counters::receivedBytes),
+                                rate.applyAsLong(Counters::sentBytes),
                                 reading.diskFreeBytes(),
                                 reading.diskTotalBytes()));
     }
 
     /** Returns the samples of a VM, or else of the server, oldest first. */
-    public synchronized List<LoadSample> of(Optional<VmName> vm, boolean wholeDay) {
-        var series = all.get(vm);
+    public synchronized List<LoadSample> samples(Optional<VmName> vm, boolean wholeDay) {
+        var series = seriesByVm.get(vm);
         if (series == null) {
             return List.of();
         }
         long since =
-                last.orElseThrow().at().getEpochSecond()
-                        - (wholeDay ? DAY * COARSE_SECONDS : HOUR * INTERVAL.toSeconds());
+                lastReading.orElseThrow().at().getEpochSecond()
+                        - (wholeDay ? PERIODS_PER_DAY * COARSE_PERIOD_SECONDS : SAMPLES_PER_HOUR * SAMPLE_INTERVAL.toSeconds());
         return (wholeDay
-                        ? Stream.concat(series.day.stream(), Stream.of(series.currentPeriod()))
-                        : series.hour.stream())
+                        ? Stream.concat(series.lastDay.stream(), Stream.of(series.currentPeriodAverage()))
+                        : series.lastHour.stream())
                 .filter(sample -> sample.at() > since)
                 .toList();
     }
@@ -167,17 +167,17 @@ public final class LoadHistory {
     /** Returns the latest sample of the server and of each VM that runs here. */
     public synchronized Map<Optional<VmName>, LoadSample> latest() {
         var latest = new HashMap<Optional<VmName>, LoadSample>();
-        all.forEach((key, series) -> latest.put(key, series.hour.getLast()));
+        seriesByVm.forEach((key, series) -> latest.put(key, series.lastHour.getLast()));
         latest.keySet()
                 .removeIf(key ->
-                        key.filter(vm -> !last.orElseThrow().vms().containsKey(vm)).isPresent());
+                        key.filter(vm -> !lastReading.orElseThrow().vms().containsKey(vm)).isPresent());
         return latest;
     }
 
-    public synchronized Optional<Concern> lowDiskSpace(ServerName server) {
-        return last.filter(
-                        now -> now.diskFreeBytes() < now.diskTotalBytes() / 100 * LOW_SPACE_PERCENT)
-                .map(now ->
+    public synchronized Optional<Concern> lowDiskSpaceConcern(ServerName server) {
+        return lastReading.filter(
+                        reading -> reading.diskFreeBytes() < reading.diskTotalBytes() / 100 * LOW_SPACE_PERCENT)
+                .map(reading ->
                         Concern.notice(
                                 "disk-space/" + server,
                                 Concern.Kind.COMPONENT,
@@ -188,6 +188,6 @@ public final class LoadHistory {
     }
 
     public synchronized Optional<Long> diskFreeBytes() {
-        return last.map(Reading::diskFreeBytes);
+        return lastReading.map(Reading::diskFreeBytes);
     }
 }

@@ -1,9 +1,10 @@
 package dev.belay.replica;
 
-import dev.belay.cluster.LeaseKeeper;
-import dev.belay.cluster.TakenOut;
-import dev.belay.decision.replica.PairSilence;
-import dev.belay.decision.replica.ReplicaState.Bonded;
+import dev.belay.model.WireName;
+import dev.belay.cluster.LeaseRenewer;
+import dev.belay.cluster.SelfDowned;
+import dev.belay.decision.replica.PeerSilenceDetector;
+import dev.belay.decision.replica.ReplicaState.ActivePair;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import java.time.Duration;
@@ -34,192 +35,192 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
     /** Child of {@code ServerNode}, so that other servers can address it by its path alone. */
     public static final String ACTOR_NAME = "pairs";
 
-    private static final int BEATS_IN_SILENCE = 6;
+    private static final int HEARTBEATS_PER_TIMEOUT = 6;
 
     /**
      * A partner is asked to vouch more often than a lease is renewed, but not at each look: each
      * answer is work for the leashes and the kernel.
      */
-    private static final int LOOKS_PER_QUESTION = BEATS_IN_SILENCE;
+    private static final int TICKS_PER_VOUCH_REQUEST = HEARTBEATS_PER_TIMEOUT;
 
     /**
      * So many times that silence the first word may take: nodes that did not hear each other for a
      * while connect some seconds after they could. QEMU's own connections tell of most losses
      * meanwhile, and lockstep is not stored.
      */
-    private static final int UNTIL_FIRST_WORD = 15;
+    private static final int INITIAL_TIMEOUT_FACTOR = 15;
 
     /**
      * A half that hears neither its partner nor the quorum waits for so many silences before it
      * claims. A healthy partner has usually claimed by then.
      */
-    private static final int UNTIL_CLAIM_OF_THE_DEAF = 5;
+    private static final int QUORUM_WAIT_FACTOR = 5;
 
     public sealed interface Message {}
 
     /** What goes to this actor of another server. */
-    public sealed interface Abroad extends Message {}
+    public sealed interface RemoteMessage extends Message {}
 
     /**
      * Listen to this partner from now on.
      *
-     * @param patient about the first word: the half was raised a moment ago, or an earlier process
+     * @param allowSlowStart about the first word: the half was raised a moment ago, or an earlier process
      *     that was to start anew kept it, and the other one may do the same. Any other that was
      *     found running may have been parted from the other one already: it bears no longer silence
      *     than ever
      */
-    public record Hold(Bonded bond, boolean patient) implements Message {}
+    public record StartMonitoring(ActivePair members, boolean allowSlowStart) implements Message {}
 
-    public record LetGo(RunRight own) implements Message {}
+    public record StopMonitoring(RunRight local) implements Message {}
 
     /** This server holds no half any more. */
-    public record LetGoAll() implements Message {}
+    public record StopMonitoringAll() implements Message {}
 
     /**
      * From another server: {@code from} is there.
      *
-     * @param hears {@code to}, too
+     * @param receiving {@code to}, too
      */
-    public record Heard(RunRight from, RunRight to, boolean hears) implements Abroad {}
+    public record Heartbeat(RunRight from, RunRight to, @WireName("hears") boolean receiving) implements RemoteMessage {}
 
-    /** Runs {@code then} once, as soon as each of the two has heard the other one. */
-    public record WhenBothHear(RunRight own, RunRight partner, Runnable then) implements Message {}
+    /** Runs {@code onConnected} once, as soon as each of the two has heard the other one. */
+    public record RunWhenConnected(RunRight local, RunRight peer, Runnable onConnected) implements Message {}
 
     /**
      * From another server: the process of {@code from}'s node starts anew and leaves that one
      * alive. Its next word may take as long as a first one.
      */
-    public record Rests(RunRight from, RunRight to) implements Abroad {}
+    public record PeerRestarting(RunRight from, RunRight to) implements RemoteMessage {}
 
     /**
      * From another server: does {@code to} here vouch for {@code from} there? That one lives by a
-     * yes for a lease from {@code asked} on, which is a time on its own clock.
+     * yes for a lease from {@code requestedAtNanos} on, which is a time on its own clock.
      */
-    public record Asks(RunRight from, RunRight to, long asked) implements Abroad {}
+    public record VouchRequest(RunRight from, RunRight to, @WireName("asked") long requestedAtNanos) implements RemoteMessage {}
 
     /** From another server, the answer when it is yes: {@code from} vouches for {@code to} here. */
-    public record Vouches(RunRight from, RunRight to, long asked) implements Abroad {}
+    public record VouchGranted(RunRight from, RunRight to, @WireName("asked") long requestedAtNanos) implements RemoteMessage {}
 
     /** This node's process starts anew. */
-    record StartsAnew() implements Message {}
+    record PrepareForRestart() implements Message {}
 
-    record Look() implements Message {}
+    record Tick() implements Message {}
 
     /** It is time to tell that a half has lost its partner. */
-    record Claim(ReplicaEvent.PartnerLost news) implements Message {}
+    record ReportPeerLost(ReplicaEvent.PeerLost event) implements Message {}
 
     /**
-     * @param patient as of {@link Hold}
-     * @param hears that it was heard; before that the other one may not run in lockstep yet, or not
+     * @param allowSlowStart as of {@link StartMonitoring}
+     * @param receiving that it was heard; before that the other one may not run in lockstep yet, or not
      *     be connected yet
-     * @param heard that the other one says so
-     * @param rests it was heard, and said that it would not be for a while
-     * @param then what waits until both do
+     * @param peerReceiving that the other one says so
+     * @param peerRestarting it was heard, and said that it would not be for a while
+     * @param onConnected what waits until both do
      */
-    private record Pair(
-            Bonded bond,
-            boolean patient,
-            PairSilence silence,
-            boolean hears,
-            boolean heard,
-            boolean rests,
-            Runnable then) {
-        static Pair of(Bonded bond, boolean patient) {
-            return new Pair(bond, patient, PairSilence.from(now()), false, false, false, NOTHING);
+    private record MonitoredPair(
+            ActivePair members,
+            boolean allowSlowStart,
+            PeerSilenceDetector detector,
+            boolean receiving,
+            boolean peerReceiving,
+            boolean peerRestarting,
+            Runnable onConnected) {
+        static MonitoredPair of(ActivePair members, boolean allowSlowStart) {
+            return new MonitoredPair(members, allowSlowStart, PeerSilenceDetector.startingAt(now()), false, false, false, NO_OP);
         }
 
         /**
          * When both live and lost each other, both ask. The one that leads shall do so first, as
          * the other one's disks then need only what has changed: it looks a beat later.
          */
-        Duration borne(Duration limit) {
-            if (patient && !hears) {
-                return limit.multipliedBy(UNTIL_FIRST_WORD);
+        Duration effectiveTimeout(Duration timeout) {
+            if (allowSlowStart && !receiving) {
+                return timeout.multipliedBy(INITIAL_TIMEOUT_FACTOR);
             }
-            return bond.leads() ? limit : limit.plus(limit.dividedBy(BEATS_IN_SILENCE));
+            return members.isPrimary() ? timeout : timeout.plus(timeout.dividedBy(HEARTBEATS_PER_TIMEOUT));
         }
 
-        boolean isWith(RunRight partner) {
-            return bond.partner().equals(partner);
+        boolean hasPeer(RunRight peer) {
+            return members.peer().equals(peer);
         }
 
-        boolean speaks() {
-            return bond.leads() || hears || rests;
+        boolean shouldSendHeartbeats() {
+            return members.isPrimary() || receiving || peerRestarting;
         }
 
-        boolean bothHear() {
-            return hears && heard;
+        boolean isConnected() {
+            return receiving && peerReceiving;
         }
 
-        Pair heard(boolean hearsUs) {
-            return new Pair(
-                    bond,
-                    patient,
-                    hears ? silence.heardAt(now()) : PairSilence.from(now()),
+        MonitoredPair withHeartbeat(boolean acknowledged) {
+            return new MonitoredPair(
+                    members,
+                    allowSlowStart,
+                    receiving ? detector.onHeartbeat(now()) : PeerSilenceDetector.startingAt(now()),
                     true,
-                    heard || hearsUs,
+                    peerReceiving || acknowledged,
                     false,
-                    then);
+                    onConnected);
         }
 
-        Pair resting() {
-            return new Pair(
-                    bond, true, PairSilence.from(now()), false, heard, rests || hears, then);
+        MonitoredPair withPeerRestarting() {
+            return new MonitoredPair(
+                    members, true, PeerSilenceDetector.startingAt(now()), false, peerReceiving, peerRestarting || receiving, onConnected);
         }
 
-        Pair with(PairSilence next) {
-            return new Pair(bond, patient, next, hears, heard, rests, then);
+        MonitoredPair with(PeerSilenceDetector replacement) {
+            return new MonitoredPair(members, allowSlowStart, replacement, receiving, peerReceiving, peerRestarting, onConnected);
         }
 
-        Pair with(Runnable next) {
-            return new Pair(bond, patient, silence, hears, heard, rests, next);
+        MonitoredPair with(Runnable replacement) {
+            return new MonitoredPair(members, allowSlowStart, detector, receiving, peerReceiving, peerRestarting, replacement);
         }
     }
 
-    private static final Runnable NOTHING = () -> {};
+    private static final Runnable NO_OP = () -> {};
 
-    private final Duration limit;
-    private final LeaseKeeper lease;
-    private final PairWork work;
-    private final BiConsumer<ServerName, Abroad> mail;
-    private final Consumer<ReplicaEvent> lost;
-    private final Map<RunRight, Pair> pairs = new HashMap<>();
-    private int looks;
+    private final Duration timeout;
+    private final LeaseRenewer leaseRenewer;
+    private final PairOperations pairOperations;
+    private final BiConsumer<ServerName, RemoteMessage> sendToServer;
+    private final Consumer<ReplicaEvent> peerLostListener;
+    private final Map<RunRight, MonitoredPair> pairs = new HashMap<>();
+    private int tickCount;
 
     /**
-     * @param limit how long the other server of a pair may be silent until it is asked who goes on
-     * @param mail sends to this actor of another server, best effort
-     * @param lost is told who has lost a partner by its silence
+     * @param timeout how long the other server of a pair may be silent until it is asked who goes on
+     * @param sendToServer sends to this actor of another server, best effort
+     * @param peerLostListener is told who has lost a partner by its silence
      */
     public static Behavior<Message> create(
-            Duration limit,
-            LeaseKeeper lease,
-            PairWork work,
-            BiConsumer<ServerName, Abroad> mail,
-            Consumer<ReplicaEvent> lost) {
+            Duration timeout,
+            LeaseRenewer leaseRenewer,
+            PairOperations pairOperations,
+            BiConsumer<ServerName, RemoteMessage> sendToServer,
+            Consumer<ReplicaEvent> peerLostListener) {
         return Behaviors.setup(context ->
                 Behaviors.withTimers(timers -> {
-                    timers.startTimerAtFixedRate(new Look(), limit.dividedBy(BEATS_IN_SILENCE));
-                    return new PairHeartbeats(context, limit, lease, work, mail, lost);
+                    timers.startTimerAtFixedRate(new Tick(), timeout.dividedBy(HEARTBEATS_PER_TIMEOUT));
+                    return new PairHeartbeats(context, timeout, leaseRenewer, pairOperations, sendToServer, peerLostListener);
                 }));
     }
 
     private PairHeartbeats(
             ActorContext<Message> context,
-            Duration limit,
-            LeaseKeeper lease,
-            PairWork work,
-            BiConsumer<ServerName, Abroad> mail,
-            Consumer<ReplicaEvent> lost) {
+            Duration timeout,
+            LeaseRenewer leaseRenewer,
+            PairOperations pairOperations,
+            BiConsumer<ServerName, RemoteMessage> sendToServer,
+            Consumer<ReplicaEvent> peerLostListener) {
         super(context);
         context.setLoggerName(PairHeartbeats.class);
-        this.limit = limit;
-        this.lease = lease;
-        this.work = work;
-        this.mail = mail;
-        this.lost = lost;
-        var self = context.messageAdapter(TakenOut.class, _ -> new StartsAnew());
-        context.getSystem().eventStream().tell(new EventStream.Subscribe<>(TakenOut.class, self));
+        this.timeout = timeout;
+        this.leaseRenewer = leaseRenewer;
+        this.pairOperations = pairOperations;
+        this.sendToServer = sendToServer;
+        this.peerLostListener = peerLostListener;
+        var adapter = context.messageAdapter(SelfDowned.class, _ -> new PrepareForRestart());
+        context.getSystem().eventStream().tell(new EventStream.Subscribe<>(SelfDowned.class, adapter));
     }
 
     @Override
@@ -229,44 +230,44 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
 
     private Behavior<Message> onMessage(Message message) {
         switch (message) {
-            case Hold(var bond, var patient) -> hold(bond, patient);
-            case LetGo(var own) -> pairs.remove(own);
-            case LetGoAll() -> pairs.clear();
-            case Heard(var from, var to, var hears) ->
+            case StartMonitoring(var members, var allowSlowStart) -> startMonitoring(members, allowSlowStart);
+            case StopMonitoring(var local) -> pairs.remove(local);
+            case StopMonitoringAll() -> pairs.clear();
+            case Heartbeat(var from, var to, var receiving) ->
                     pairs.computeIfPresent(
-                            to, (_, pair) -> pair.isWith(from) ? heard(pair, hears) : pair);
-            case WhenBothHear(var own, var partner, var then) ->
+                            to, (_, pair) -> pair.hasPeer(from) ? onHeartbeat(pair, receiving) : pair);
+            case RunWhenConnected(var local, var peer, var onConnected) ->
                     pairs.computeIfPresent(
-                            own, (_, pair) -> pair.isWith(partner) ? told(pair.with(then)) : pair);
-            case Rests(var from, var to) ->
+                            local, (_, pair) -> pair.hasPeer(peer) ? runCallbackIfConnected(pair.with(onConnected)) : pair);
+            case PeerRestarting(var from, var to) ->
                     pairs.computeIfPresent(
-                            to, (_, pair) -> pair.isWith(from) ? pair.resting() : pair);
-            case Asks(var from, var to, var asked) -> {
-                if (holds(to) && work.vouchesFor(to, from)) {
-                    mail.accept(from.server(), new Vouches(to, from, asked));
+                            to, (_, pair) -> pair.hasPeer(from) ? pair.withPeerRestarting() : pair);
+            case VouchRequest(var from, var to, var requestedAtNanos) -> {
+                if (isCurrentIncarnation(to) && pairOperations.vouchesFor(to, from)) {
+                    sendToServer.accept(from.server(), new VouchGranted(to, from, requestedAtNanos));
                 }
             }
-            case Vouches(var from, var to, var asked) -> {
-                if (holds(to)) {
-                    work.extendByPartner(to, from, lease.until(asked));
+            case VouchGranted(var from, var to, var requestedAtNanos) -> {
+                if (isCurrentIncarnation(to)) {
+                    pairOperations.extendByPeer(to, from, leaseRenewer.deadlineFor(requestedAtNanos));
                 }
             }
-            case StartsAnew() -> {
+            case PrepareForRestart() -> {
                 pairs.values()
                         .forEach(pair ->
-                                send(pair, new Rests(pair.bond().own(), pair.bond().partner())));
+                                send(pair, new PeerRestarting(pair.members().local(), pair.members().peer())));
                 // One more beat, and silence would count again.
                 pairs.clear();
             }
-            case Claim(var news) -> {
-                var pair = pairs.get(news.right());
-                if (pair != null && pair.isWith(news.partner())) {
-                    lost.accept(news);
+            case ReportPeerLost(var event) -> {
+                var pair = pairs.get(event.runRight());
+                if (pair != null && pair.hasPeer(event.peer())) {
+                    peerLostListener.accept(event);
                 }
             }
-            case Look() -> {
-                looks++;
-                pairs.replaceAll((_, pair) -> look(pair));
+            case Tick() -> {
+                tickCount++;
+                pairs.replaceAll((_, pair) -> onTick(pair));
             }
         }
         return this;
@@ -276,79 +277,79 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
      * Whether the right's incarnation still holds, for all that is known here, under the same
      * terms.
      */
-    private boolean holds(RunRight right) {
-        return lease.held().equals(right.incarnation());
+    private boolean isCurrentIncarnation(RunRight runRight) {
+        return leaseRenewer.heldIncarnation().equals(runRight.incarnation());
     }
 
-    private void send(Pair pair, Abroad message) {
-        mail.accept(pair.bond().partner().server(), message);
+    private void send(MonitoredPair pair, RemoteMessage message) {
+        sendToServer.accept(pair.members().peer().server(), message);
     }
 
-    private void hold(Bonded bond, boolean patient) {
-        var known = pairs.get(bond.own());
-        if (known == null || !known.isWith(bond.partner())) {
-            var pair = Pair.of(bond, patient);
-            pairs.put(bond.own(), pair);
-            speak(pair);
+    private void startMonitoring(ActivePair members, boolean allowSlowStart) {
+        var existing = pairs.get(members.local());
+        if (existing == null || !existing.hasPeer(members.peer())) {
+            var pair = MonitoredPair.of(members, allowSlowStart);
+            pairs.put(members.local(), pair);
+            sendHeartbeat(pair);
         }
     }
 
     /** The first word is answered at once: lockstep waits for it. */
-    private Pair heard(Pair pair, boolean hearsUs) {
-        var next = pair.heard(hearsUs);
-        if (!pair.hears()) {
-            speak(next);
+    private MonitoredPair onHeartbeat(MonitoredPair pair, boolean acknowledged) {
+        var updatedPair = pair.withHeartbeat(acknowledged);
+        if (!pair.receiving()) {
+            sendHeartbeat(updatedPair);
         }
-        return told(next);
+        return runCallbackIfConnected(updatedPair);
     }
 
-    private static Pair told(Pair pair) {
-        if (!pair.bothHear()) {
+    private static MonitoredPair runCallbackIfConnected(MonitoredPair pair) {
+        if (!pair.isConnected()) {
             return pair;
         }
-        pair.then().run();
-        return pair.with(NOTHING);
+        pair.onConnected().run();
+        return pair.with(NO_OP);
     }
 
-    private void speak(Pair pair) {
-        var bond = pair.bond();
+    private void sendHeartbeat(MonitoredPair pair) {
+        var members = pair.members();
         // The partner must not wait for one that stands.
-        if (pair.speaks() && !work.isPaused(bond.own())) {
-            send(pair, new Heard(bond.own(), bond.partner(), pair.hears()));
+        if (pair.shouldSendHeartbeats() && !pairOperations.isPaused(members.local())) {
+            send(pair, new Heartbeat(members.local(), members.peer(), pair.receiving()));
         }
     }
 
-    private Pair look(Pair pair) {
-        if (!pair.speaks()) {
+    private MonitoredPair onTick(MonitoredPair pair) {
+        if (!pair.shouldSendHeartbeats()) {
             return pair;
         }
-        speak(pair);
-        var bond = pair.bond();
-        var borne = pair.borne(limit);
-        var look = pair.silence().look(now(), borne);
-        if (!look.next().told() && looks % LOOKS_PER_QUESTION == 0) {
-            send(pair, new Asks(bond.own(), bond.partner(), lease.now()));
+        sendHeartbeat(pair);
+        var members = pair.members();
+        var effectiveTimeout = pair.effectiveTimeout(timeout);
+        var result = pair.detector().check(now(), effectiveTimeout);
+        if (!result.next().reported() && tickCount % TICKS_PER_VOUCH_REQUEST == 0) {
+            send(pair, new VouchRequest(members.local(), members.peer(), leaseRenewer.nowNanos()));
         }
-        if (look.silent()) {
-            silent(bond, borne);
+        if (result.becameSilent()) {
+            onPeerTimeout(members, effectiveTimeout);
         }
-        return pair.with(look.next());
+        return pair.with(result.next());
     }
 
-    private void silent(Bonded bond, Duration borne) {
+    private void onPeerTimeout(ActivePair members, Duration effectiveTimeout) {
         getContext()
                 .getLog()
                 .warn(
                         "{} has had no heartbeat from {} for {} ms; requesting to continue alone",
-                        bond.own(),
-                        bond.partner(),
-                        borne.toMillis());
-        if (work.partnerSilent(bond.own())) {
-            claim(
-                    new ReplicaEvent.PartnerLost(
-                            bond.own(),
-                            bond.partner(),
-                            "no heartbeat for %d ms".formatted(borne.toMillis())));
+                        members.local(),
+                        members.peer(),
+                        effectiveTimeout.toMillis());
+        if (pairOperations.onPeerSilent(members.local())) {
+            reportAfterQuorumCheck(
+                    new ReplicaEvent.PeerLost(
+                            members.local(),
+                            members.peer(),
+                            "no heartbeat for %d ms".formatted(effectiveTimeout.toMillis())));
         }
     }
 
@@ -356,11 +357,11 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
      * A server that can send but not hear misses its partner first. If its claim won, the healthy
      * half would be ended, and the VM would have to start anew (safety.md 7).
      */
-    private void claim(ReplicaEvent.PartnerLost news) {
+    private void reportAfterQuorumCheck(ReplicaEvent.PeerLost event) {
         getContext()
                 .pipeToSelf(
-                        lease.renewNow(limit.multipliedBy(UNTIL_CLAIM_OF_THE_DEAF)),
-                        (_, _) -> new Claim(news));
+                        leaseRenewer.renewNow(timeout.multipliedBy(QUORUM_WAIT_FACTOR)),
+                        (_, _) -> new ReportPeerLost(event));
     }
 
     /** On a clock that never jumps. */

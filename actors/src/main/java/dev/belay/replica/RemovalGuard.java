@@ -10,9 +10,9 @@ public interface RemovalGuard {
 
     /** Deletes a backup, unless it is among the directories that are needed. */
     interface Removal {
-        void run(Set<String> needed) throws IOException;
+        void run(Set<String> neededDirectories) throws IOException;
     }
 
     /** Fails without running the removal if the cluster cannot tell what is needed. */
-    void remove(String folder, Removal removal) throws IOException;
+    void remove(String directory, Removal removal) throws IOException;
 }

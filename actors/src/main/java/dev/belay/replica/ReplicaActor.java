@@ -1,14 +1,14 @@
 package dev.belay.replica;
 
-import dev.belay.decision.Past;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.replica.ReplicaCommand;
 import dev.belay.decision.replica.ReplicaContext;
 import dev.belay.decision.replica.ReplicaInput;
-import dev.belay.decision.replica.ReplicaLife;
+import dev.belay.decision.replica.ReplicaStateMachine;
 import dev.belay.decision.replica.ReplicaState;
-import dev.belay.decision.replica.ReplicaState.Bonded;
+import dev.belay.decision.replica.ReplicaState.ActivePair;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.RunRight;
@@ -28,64 +28,64 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One VM's replica on this server: asks {@link ReplicaLife} and carries out what it says. Of what
+ * One VM's replica on this server: asks {@link ReplicaStateMachine} and carries out what it says. Of what
  * it knows only the floor survives the process; the rest comes from what the hypervisor found
  * running. It waits for the disk, so it runs on threads for that.
  */
 public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
     private final Replicas replicas;
-    private final PairWork pairs;
-    private final FloorFiles floors;
+    private final PairOperations pairOperations;
+    private final EpochFloorStore epochFloorStore;
     private final ActorRef<PairHeartbeats.Message> heartbeats;
-    private final BooleanSupplier leaseLive;
-    private final Consumer<VmInput> entity;
+    private final BooleanSupplier hasValidLease;
+    private final Consumer<VmInput> sendToEntity;
     private ReplicaState state;
 
     /**
-     * @param floor as {@code floors} has it
+     * @param epochFloor as {@code epochFloorStore} has it
      * @param heartbeats listens to the other one of a pair
-     * @param leaseLive whether the server holds a live lease for its incarnation; any thread
-     * @param entity sends to the VM's entity
+     * @param hasValidLease whether the server holds a live lease for its incarnation; any thread
+     * @param sendToEntity sends to the VM's entity
      */
     public static Behavior<ReplicaInput> create(
             VmName vm,
-            Epoch floor,
+            Epoch epochFloor,
             Replicas replicas,
-            PairWork pairs,
-            FloorFiles floors,
+            PairOperations pairOperations,
+            EpochFloorStore epochFloorStore,
             ActorRef<PairHeartbeats.Message> heartbeats,
-            BooleanSupplier leaseLive,
-            Consumer<VmInput> entity) {
+            BooleanSupplier hasValidLease,
+            Consumer<VmInput> sendToEntity) {
         return Behaviors.setup(context ->
                 new ReplicaActor(
                         context,
-                        ReplicaState.of(vm, floor),
+                        ReplicaState.of(vm, epochFloor),
                         replicas,
-                        pairs,
-                        floors,
+                        pairOperations,
+                        epochFloorStore,
                         heartbeats,
-                        leaseLive,
-                        entity));
+                        hasValidLease,
+                        sendToEntity));
     }
 
     private ReplicaActor(
             ActorContext<ReplicaInput> context,
             ReplicaState state,
             Replicas replicas,
-            PairWork pairs,
-            FloorFiles floors,
+            PairOperations pairOperations,
+            EpochFloorStore epochFloorStore,
             ActorRef<PairHeartbeats.Message> heartbeats,
-            BooleanSupplier leaseLive,
-            Consumer<VmInput> entity) {
+            BooleanSupplier hasValidLease,
+            Consumer<VmInput> sendToEntity) {
         super(context);
         context.setLoggerName(ReplicaActor.class);
         this.state = state;
         this.replicas = replicas;
-        this.pairs = pairs;
-        this.floors = floors;
+        this.pairOperations = pairOperations;
+        this.epochFloorStore = epochFloorStore;
         this.heartbeats = heartbeats;
-        this.leaseLive = leaseLive;
-        this.entity = entity;
+        this.hasValidLease = hasValidLease;
+        this.sendToEntity = sendToEntity;
     }
 
     @Override
@@ -94,14 +94,14 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
     }
 
     private Behavior<ReplicaInput> onInput(ReplicaInput input) {
-        var turn = ReplicaLife.decide(state, context(input), input);
+        var transition = ReplicaStateMachine.decide(state, buildContext(input), input);
         try {
-            if (input instanceof ReplicaInput.Ordered(VmAction.Confirm(var right, var level))) {
-                pairs.levelIs(right, level);
+            if (input instanceof ReplicaInput.CommandReceived(VmAction.CheckRunning(var runRight, var level))) {
+                pairOperations.setProtectionLevel(runRight, level);
             }
-            turn.commands().forEach(this::carryOut);
-            bonds(state, turn.state().bond());
-            state = turn.state();
+            transition.commands().forEach(this::execute);
+            updateHeartbeats(state, transition.state().activePair());
+            state = transition.state();
         } catch (RuntimeException e) {
             getContext().getLog().error("{} failed; waiting for it to be resent", input, e);
         }
@@ -109,88 +109,88 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
     }
 
     /** Only a question has the hypervisor looked at: a guest's trouble may be read from a file. */
-    private ReplicaContext context(ReplicaInput input) {
-        var right = input.right();
-        boolean asked =
-                input instanceof ReplicaInput.Ordered(var order)
-                        && order instanceof VmAction.Question;
+    private ReplicaContext buildContext(ReplicaInput input) {
+        var runRight = input.runRight();
+        boolean isQuery =
+                input instanceof ReplicaInput.CommandReceived(var action)
+                        && action instanceof VmAction.ReplicaQuery;
         return new ReplicaContext(
-                leaseLive.getAsBoolean(),
-                asked
-                        && replicas.running().stream()
-                                .anyMatch(status -> status.right().equals(right)),
-                asked ? replicas.trouble(right) : Optional.empty());
+                hasValidLease.getAsBoolean(),
+                isQuery
+                        && replicas.runningReplicas().stream()
+                                .anyMatch(status -> status.runRight().equals(runRight)),
+                isQuery ? replicas.guestProblem(runRight) : Optional.empty());
     }
 
     /**
      * Listens to the partner of a pair, but not while the hypervisor raises it: that tells the end
      * itself.
      */
-    private void bonds(ReplicaState known, Optional<Bonded> after) {
-        var before = known.bond();
-        if (!before.equals(after)) {
-            before.filter(old -> after.filter(now -> now.own().equals(old.own())).isEmpty())
-                    .ifPresent(old -> heartbeats.tell(new PairHeartbeats.LetGo(old.own())));
-            after.ifPresent(now ->
+    private void updateHeartbeats(ReplicaState previousState, Optional<ActivePair> newPair) {
+        var oldPair = previousState.activePair();
+        if (!oldPair.equals(newPair)) {
+            oldPair.filter(previous -> newPair.filter(current -> current.local().equals(previous.local())).isEmpty())
+                    .ifPresent(previous -> heartbeats.tell(new PairHeartbeats.StopMonitoring(previous.local())));
+            newPair.ifPresent(current ->
                     heartbeats.tell(
-                            new PairHeartbeats.Hold(
-                                    now, known.runs(now.own()) || pairs.isKept(now.own()))));
+                            new PairHeartbeats.StartMonitoring(
+                                    current, previousState.isRunning(current.local()) || pairOperations.isInRestartGracePeriod(current.local()))));
         }
     }
 
-    private void carryOut(ReplicaCommand command) {
+    private void execute(ReplicaCommand command) {
         switch (command) {
-            case ReplicaCommand.KeepFloor(var floor) -> floors.keep(state.vm(), floor);
-            case ReplicaCommand.Launch(var right, var spec, var past) -> launch(right, spec, past);
-            case ReplicaCommand.Prepare prepare -> prepare(prepare);
-            case ReplicaCommand.Await(var right, var primary) -> await(right, primary);
-            case ReplicaCommand.Raise(var right, var secondary, var at) ->
-                    raise(right, secondary, at);
-            case ReplicaCommand.GoSolo(var right, var loser) -> goSolo(right, loser);
-            case ReplicaCommand.Borrow(var right, var holder) -> borrow(right, holder);
+            case ReplicaCommand.PersistEpochFloor(var epochFloor) -> epochFloorStore.write(state.vm(), epochFloor);
+            case ReplicaCommand.Launch(var runRight, var spec, var diskHistory) -> launch(runRight, spec, diskHistory);
+            case ReplicaCommand.Prepare prepare -> prepareSecondary(prepare);
+            case ReplicaCommand.AwaitSync(var runRight, var primary) -> awaitSync(runRight, primary);
+            case ReplicaCommand.Sync(var runRight, var secondary, var address) ->
+                    sync(runRight, secondary, address);
+            case ReplicaCommand.GoSolo(var runRight, var loser) -> goSolo(runRight, loser);
+            case ReplicaCommand.Borrow(var runRight, var mirror) -> borrowDisks(runRight, mirror);
             case ReplicaCommand.CheckJob(var job) -> {
-                if (!replicas.isRunning(job)) {
-                    entity.accept(new VmInput.DiskJobOver(job));
+                if (!replicas.isJobRunning(job)) {
+                    sendToEntity.accept(new VmInput.DiskJobFinished(job));
                 }
             }
-            case ReplicaCommand.CancelCopy(var right) -> replicas.cancelCopy(right);
-            case ReplicaCommand.PutIn(var right, var drives) -> replicas.putIn(right, drives);
-            case ReplicaCommand.Grow(var right, var disks) ->
-                    replicas.grow(right, disks)
-                            .thenRun(() -> entity.accept(new VmInput.DisksGrown(right, disks)));
-            case ReplicaCommand.PassCheckpoint(var right, var secondary, var asked) ->
-                    pairs.passCheckpoint(right, secondary)
+            case ReplicaCommand.CancelCopy(var runRight) -> replicas.cancelCopy(runRight);
+            case ReplicaCommand.InsertIsos(var runRight, var drives) -> replicas.insertIsos(runRight, drives);
+            case ReplicaCommand.GrowDisks(var runRight, var disks) ->
+                    replicas.growDisks(runRight, disks)
+                            .thenRun(() -> sendToEntity.accept(new VmInput.DisksGrown(runRight, disks)));
+            case ReplicaCommand.TakeCheckpoint(var runRight, var secondary, var userRequested) ->
+                    pairOperations.forceCheckpoint(runRight, secondary)
                             .whenComplete((_, _) ->
-                                    entity.accept(new VmInput.HandOver(right, secondary, asked)));
-            case ReplicaCommand.NoteLockstep(var right, var partner) ->
-                    pairs.lockstepStored(right, partner);
-            case ReplicaCommand.End(var right, var kill) -> end(right, kill);
-            case ReplicaCommand.Tell(var news) -> entity.accept(news);
+                                    sendToEntity.accept(new VmInput.HandOver(runRight, secondary, userRequested)));
+            case ReplicaCommand.RecordLockstep(var runRight, var peer) ->
+                    pairOperations.onLockstepCommitted(runRight, peer);
+            case ReplicaCommand.Terminate(var runRight, var kill) -> terminate(runRight, kill);
+            case ReplicaCommand.NotifyEntity(var input) -> sendToEntity.accept(input);
         }
     }
 
-    private void launch(RunRight right, VmSpec spec, Past past) {
-        var began = TimeMark.now();
+    private void launch(RunRight runRight, VmSpec spec, DiskHistory diskHistory) {
+        var startedAt = TimeMark.now();
         getContext()
                 .pipeToSelf(
-                        replicas.start(right, spec, past),
+                        replicas.start(runRight, spec, diskHistory),
                         (status, failure) ->
                                 status == null
-                                        ? failed(right, failure)
-                                        : started(status, began.elapsed().toMillis()));
+                                        ? onStartFailed(runRight, failure)
+                                        : startResult(status, startedAt.elapsed().toMillis()));
     }
 
-    private void prepare(ReplicaCommand.Prepare order) {
-        var right = order.right();
-        var primary = order.primary();
+    private void prepareSecondary(ReplicaCommand.Prepare command) {
+        var runRight = command.runRight();
+        var primary = command.primary();
         getContext()
                 .pipeToSelf(
-                        pairs.prepareSecondary(
-                                right, primary, order.purpose(), order.spec(), order.past()),
-                        (at, failure) ->
-                                at == null
-                                        ? failed(right, failure)
-                                        : new ReplicaInput.Prepared(right, primary, at));
+                        pairOperations.prepareSecondary(
+                                runRight, primary, command.purpose(), command.spec(), command.diskHistory()),
+                        (address, failure) ->
+                                address == null
+                                        ? onStartFailed(runRight, failure)
+                                        : new ReplicaInput.SecondaryPrepared(runRight, primary, address));
     }
 
     /**
@@ -198,108 +198,108 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
      * stored earlier, the first silence would part them. If lockstep never comes, nothing is
      * reported here.
      */
-    private void await(RunRight right, RunRight primary) {
+    private void awaitSync(RunRight runRight, RunRight primary) {
         var self = getContext().getSelf();
-        Runnable seen = () -> self.tell(new ReplicaInput.InLockstep(right, primary));
-        pairs.inLockstep(right, primary)
+        Runnable reportInSync = () -> self.tell(new ReplicaInput.SecondaryInSync(runRight, primary));
+        pairOperations.awaitLockstep(runRight, primary)
                 .thenRun(() ->
-                        heartbeats.tell(new PairHeartbeats.WhenBothHear(right, primary, seen)));
+                        heartbeats.tell(new PairHeartbeats.RunWhenConnected(runRight, primary, reportInSync)));
     }
 
-    private void raise(RunRight right, RunRight secondary, PairAddress at) {
+    private void sync(RunRight runRight, RunRight secondary, PairAddress address) {
         var self = getContext().getSelf();
         getContext()
                 .pipeToSelf(
-                        pairs.raise(
-                                right,
+                        pairOperations.sync(
+                                runRight,
                                 secondary,
-                                at,
+                                address,
                                 (stage, percent) ->
                                         self.tell(
-                                                new ReplicaInput.RaiseStep(
-                                                        right, secondary, stage, percent))),
+                                                new ReplicaInput.SyncProgressed(
+                                                        runRight, secondary, stage, percent))),
                         (timings, failure) ->
                                 timings == null
-                                        ? new ReplicaInput.RaiseBroke(
-                                                right,
+                                        ? new ReplicaInput.SyncFailed(
+                                                runRight,
                                                 secondary,
-                                                why(right, "synced", failure),
-                                                isUndone(failure))
-                                        : new ReplicaInput.Raised(right, secondary, timings));
+                                                logFailure(runRight, "synced", failure),
+                                                isRolledBack(failure))
+                                        : new ReplicaInput.SyncCompleted(runRight, secondary, timings));
     }
 
-    private void goSolo(RunRight right, RunRight loser) {
+    private void goSolo(RunRight runRight, RunRight loser) {
         getContext()
                 .pipeToSelf(
-                        pairs.goSolo(right, loser),
+                        pairOperations.goSolo(runRight, loser),
                         (timings, failure) ->
                                 timings == null
                                         ? new ReplicaInput.GoSoloFailed(
-                                                right,
+                                                runRight,
                                                 loser,
-                                                why(right, "detached from its partner", failure))
-                                        : new ReplicaInput.WentSolo(right, loser, timings));
+                                                logFailure(runRight, "detached from its partner", failure))
+                                        : new ReplicaInput.WentSolo(runRight, loser, timings));
     }
 
-    private void borrow(RunRight right, RunRight holder) {
+    private void borrowDisks(RunRight runRight, RunRight mirror) {
         getContext()
                 .pipeToSelf(
-                        pairs.borrowDisks(right, holder),
+                        pairOperations.borrowDisks(runRight, mirror),
                         (_, failure) ->
                                 failure == null
-                                        ? new ReplicaInput.Borrowed(right, holder)
+                                        ? new ReplicaInput.DisksBorrowed(runRight, mirror)
                                         : new ReplicaInput.BorrowFailed(
-                                                right,
-                                                holder,
-                                                why(right, "switched to its mirror", failure)));
+                                                runRight,
+                                                mirror,
+                                                logFailure(runRight, "switched to its mirror", failure)));
     }
 
-    private static boolean isUndone(@Nullable Throwable failure) {
-        return !(cause(failure) instanceof HypervisorException known) || known.isUndone();
+    private static boolean isRolledBack(@Nullable Throwable failure) {
+        return !(unwrap(failure) instanceof HypervisorException hypervisorError) || hypervisorError.isRolledBack();
     }
 
-    private String why(RunRight right, String what, @Nullable Throwable failure) {
-        var cause = cause(failure);
-        getContext().getLog().warn("{} could not be {}", right, what, cause);
+    private String logFailure(RunRight runRight, String operation, @Nullable Throwable failure) {
+        var cause = unwrap(failure);
+        getContext().getLog().warn("{} could not be {}", runRight, operation, cause);
         return String.valueOf(cause == null ? null : cause.getMessage());
     }
 
-    private static ReplicaInput started(ReplicaStatus status, long tookMs) {
+    private static ReplicaInput startResult(ReplicaStatus status, long elapsedMillis) {
         return status.running()
-                ? new ReplicaInput.Started(status.right(), tookMs, status.detail())
-                : new ReplicaInput.StartedAndEnded(status.right(), status.detail());
+                ? new ReplicaInput.Started(status.runRight(), elapsedMillis, status.detail())
+                : new ReplicaInput.StartedAndExited(status.runRight(), status.detail());
     }
 
-    private ReplicaInput failed(RunRight right, @Nullable Throwable failure) {
-        var cause = cause(failure);
-        getContext().getLog().warn("{} could not be started", right, cause);
+    private ReplicaInput onStartFailed(RunRight runRight, @Nullable Throwable failure) {
+        var cause = unwrap(failure);
+        getContext().getLog().warn("{} could not be started", runRight, cause);
         return new ReplicaInput.StartFailed(
-                right,
+                runRight,
                 String.valueOf(cause == null ? null : cause.getMessage()),
-                !(cause instanceof HypervisorException expected) || expected.worthTryingElsewhere(),
-                cause instanceof HypervisorException known && known.guestNeverRan());
+                !(cause instanceof HypervisorException hypervisorError) || hypervisorError.isRetryableElsewhere(),
+                cause instanceof HypervisorException startError && startError.guestNeverRan());
     }
 
-    private void end(RunRight right, boolean kill) {
+    private void terminate(RunRight runRight, boolean kill) {
         getContext()
                 .pipeToSelf(
                         replicas.stop(
-                                right.vm(),
-                                right.epoch(),
+                                runRight.vm(),
+                                runRight.epoch(),
                                 kill ? StopMode.KILL : StopMode.SHUTDOWN),
-                        (killed, failure) ->
+                        (killReason, failure) ->
                                 failure == null
-                                        ? new ReplicaInput.StopDone(right, killed)
-                                        : stopFailed(right, failure));
+                                        ? new ReplicaInput.StopCompleted(runRight, killReason)
+                                        : onStopFailed(runRight, failure));
     }
 
-    private ReplicaInput stopFailed(RunRight right, Throwable failure) {
-        var cause = cause(failure);
-        getContext().getLog().error("{} could not be stopped; retrying", right, cause);
-        return new ReplicaInput.StopFailed(right, String.valueOf(cause));
+    private ReplicaInput onStopFailed(RunRight runRight, Throwable failure) {
+        var cause = unwrap(failure);
+        getContext().getLog().error("{} could not be stopped; retrying", runRight, cause);
+        return new ReplicaInput.StopFailed(runRight, String.valueOf(cause));
     }
 
-    private static @Nullable Throwable cause(@Nullable Throwable failure) {
+    private static @Nullable Throwable unwrap(@Nullable Throwable failure) {
         return failure == null ? null : Failures.unwrap(failure);
     }
 }

@@ -7,8 +7,8 @@ import dev.belay.model.RunRight;
  *
  * @param detail for people: pid, exit status, signal
  */
-public record ReplicaStatus(RunRight right, boolean running, String detail, PairRole pairRole) {
-    public ReplicaStatus(RunRight right, boolean running, String detail) {
-        this(right, running, detail, new PairRole.Alone());
+public record ReplicaStatus(RunRight runRight, boolean running, String detail, PairRole pairRole) {
+    public ReplicaStatus(RunRight runRight, boolean running, String detail) {
+        this(runRight, running, detail, new PairRole.Alone());
     }
 }

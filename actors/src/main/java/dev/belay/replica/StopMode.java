@@ -10,7 +10,7 @@ public enum StopMode {
      */
     SHUTDOWN,
     /**
-     * Ask the guest likewise, but wait no longer than {@link #LEAVING}: the server is shut down.
+     * Ask the guest likewise, but wait no longer than {@link #SERVER_SHUTDOWN_TIMEOUT}: the server is shut down.
      */
     LEAVE,
     /** Kill QEMU without asking the guest. */
@@ -19,5 +19,5 @@ public enum StopMode {
     /**
      * A server that is shut down has other things to end, too, and is itself killed after a while.
      */
-    public static final Duration LEAVING = Duration.ofSeconds(30);
+    public static final Duration SERVER_SHUTDOWN_TIMEOUT = Duration.ofSeconds(30);
 }

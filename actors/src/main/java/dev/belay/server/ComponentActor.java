@@ -1,7 +1,7 @@
 package dev.belay.server;
 
 import dev.belay.decision.Component;
-import dev.belay.decision.server.ComponentLife;
+import dev.belay.decision.server.ComponentStateMachine;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -22,29 +22,29 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
     sealed interface Message {}
 
-    private record Look() implements Message {}
+    private record Poll() implements Message {}
 
-    private record Seen(List<Component> components) implements Message {}
+    private record PollSucceeded(List<Component> components) implements Message {}
 
-    private record Failed(Throwable why) implements Message {}
+    private record PollFailed(Throwable cause) implements Message {}
 
     private final Sensor sensor;
     private final Consumer<List<Component>> listener;
-    private final ExecutorService thread;
-    private ComponentLife life;
-    private boolean told;
-    private boolean looking;
-    private boolean failing;
+    private final ExecutorService executor;
+    private ComponentStateMachine stateMachine;
+    private boolean hasReported;
+    private boolean pollInProgress;
+    private boolean lastPollFailed;
 
     /** Looks in a row without an answer. */
-    private int unanswered;
+    private int missedPolls;
 
     static Behavior<Message> create(
             Sensor sensor, Duration coolDown, Consumer<List<Component>> listener) {
         return Behaviors.setup(context ->
                 Behaviors.withTimers(timers -> {
-                    timers.startTimerWithFixedDelay(new Look(), sensor.pause());
-                    context.getSelf().tell(new Look());
+                    timers.startTimerWithFixedDelay(new Poll(), sensor.pollInterval());
+                    context.getSelf().tell(new Poll());
                     return new ComponentActor(context, sensor, coolDown, listener);
                 }));
     }
@@ -57,9 +57,9 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
         super(context);
         context.setLoggerName(ComponentActor.class);
         this.sensor = sensor;
-        this.life = ComponentLife.trusting(coolDown.dividedBy(sensor.pause())).seen(sensor.known());
+        this.stateMachine = ComponentStateMachine.withMaxRecoveryPolls(coolDown.dividedBy(sensor.pollInterval())).onReadings(sensor.knownComponents());
         this.listener = listener;
-        this.thread =
+        this.executor =
                 Executors.newSingleThreadExecutor(
                         Thread.ofPlatform().daemon().name("sensor-" + sensor.name()).factory());
     }
@@ -67,66 +67,66 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
     @Override
     public Receive<Message> createReceive() {
         return newReceiveBuilder()
-                .onMessage(Look.class, _ -> look())
-                .onMessage(Seen.class, seen -> seen(seen.components()))
-                .onMessage(Failed.class, failed -> failed(failed.why()))
-                .onSignal(PostStop.class, _ -> stopped())
+                .onMessage(Poll.class, _ -> poll())
+                .onMessage(PollSucceeded.class, result -> onPollSucceeded(result.components()))
+                .onMessage(PollFailed.class, failure -> onPollFailed(failure.cause()))
+                .onSignal(PostStop.class, _ -> onStop())
                 .build();
     }
 
-    private Behavior<Message> look() {
-        if (looking) {
-            return unanswered();
+    private Behavior<Message> poll() {
+        if (pollInProgress) {
+            return onPollOverdue();
         }
-        looking = true;
+        pollInProgress = true;
         getContext()
                 .pipeToSelf(
-                        CompletableFuture.supplyAsync(sensor::look, thread),
+                        CompletableFuture.supplyAsync(sensor::poll, executor),
                         (components, failure) ->
-                                components == null ? new Failed(failure) : new Seen(components));
+                                components == null ? new PollFailed(failure) : new PollSucceeded(components));
         return this;
     }
 
-    private Behavior<Message> seen(List<Component> components) {
-        looking = false;
-        unanswered = 0;
-        failing = false;
-        return become(life.seen(components));
+    private Behavior<Message> onPollSucceeded(List<Component> components) {
+        pollInProgress = false;
+        missedPolls = 0;
+        lastPollFailed = false;
+        return transitionTo(stateMachine.onReadings(components));
     }
 
     /** That hangs nobody, but nothing was seen. */
-    private Behavior<Message> failed(Throwable why) {
-        looking = false;
-        unanswered = 0;
-        if (!failing) {
-            failing = true;
-            getContext().getLog().warn("sensor {} failed", sensor.name(), why);
+    private Behavior<Message> onPollFailed(Throwable cause) {
+        pollInProgress = false;
+        missedPolls = 0;
+        if (!lastPollFailed) {
+            lastPollFailed = true;
+            getContext().getLog().warn("sensor {} failed", sensor.name(), cause);
         }
-        return unseen(1);
+        return onMissingReading(1);
     }
 
-    private Behavior<Message> unanswered() {
-        unanswered++;
-        return unseen(unanswered);
+    private Behavior<Message> onPollOverdue() {
+        missedPolls++;
+        return onMissingReading(missedPolls);
     }
 
     /** Of parts that nobody has seen yet there is nothing to tell, not even that there are none. */
-    private Behavior<Message> unseen(int looks) {
-        return !told && life.told().isEmpty() ? this : become(life.unanswered(looks));
+    private Behavior<Message> onMissingReading(int missingReadings) {
+        return !hasReported && stateMachine.reportedComponents().isEmpty() ? this : transitionTo(stateMachine.onSensorTimeout(missingReadings));
     }
 
-    private Behavior<Message> become(ComponentLife next) {
-        var before = life.told();
-        life = next;
-        if (!told || !before.equals(life.told())) {
-            told = true;
-            listener.accept(life.told());
+    private Behavior<Message> transitionTo(ComponentStateMachine next) {
+        var previousComponents = stateMachine.reportedComponents();
+        stateMachine = next;
+        if (!hasReported || !previousComponents.equals(stateMachine.reportedComponents())) {
+            hasReported = true;
+            listener.accept(stateMachine.reportedComponents());
         }
         return this;
     }
 
-    private Behavior<Message> stopped() {
-        thread.shutdownNow();
+    private Behavior<Message> onStop() {
+        executor.shutdownNow();
         return this;
     }
 }

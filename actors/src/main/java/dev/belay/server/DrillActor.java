@@ -24,55 +24,55 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
     public static final String ACTOR_NAME = "drills";
 
     /** Several times as long as a failover with a boot takes. */
-    public static final Duration LENGTH = Duration.ofSeconds(60);
+    public static final Duration ISOLATION_DURATION = Duration.ofSeconds(60);
 
     /** A server that is ready, and is not cut off by then, is free again. */
-    private static final Duration READY = Duration.ofSeconds(10);
+    private static final Duration RESERVATION_TIMEOUT = Duration.ofSeconds(10);
 
     /** The kernel counts the time of a cut itself, and is done with it by then. */
-    private static final Duration SETTLED = LENGTH.plusSeconds(1);
+    private static final Duration CLEANUP_DELAY = ISOLATION_DURATION.plusSeconds(1);
 
     public sealed interface Message {}
 
     /** May this server be cut off? If so, it takes no other drill for a moment. */
-    public record GetReady(ActorRef<Consent> replyTo) implements Message {}
+    public record Prepare(ActorRef<Consent> replyTo) implements Message {}
 
     /** Is there no drill of this server, nor one that is about to begin? */
-    public record AskFree(ActorRef<Consent> replyTo) implements Message {}
+    public record CheckIdle(ActorRef<Consent> replyTo) implements Message {}
 
     /** Now. There is no answer, as nobody would hear it. */
-    public record CutOff() implements Message {}
+    public record Isolate() implements Message {}
 
     /**
      * @param refusal why not; empty: yes
      */
     public record Consent(Optional<String> refusal) {}
 
-    private record Checked(GetReady asked, Optional<String> obstacle) implements Message {}
+    private record PrerequisitesChecked(Prepare request, Optional<String> problem) implements Message {}
 
-    private record Tidy() implements Message {}
+    private record CleanUp() implements Message {}
 
     private final TimerScheduler<Message> timers;
-    private final Isolation isolation;
+    private final NetworkIsolation isolation;
 
     /** Until when this server is kept for a drill. */
-    private TimeMark busyUntil = TimeMark.now();
+    private TimeMark reservedUntil = TimeMark.now();
 
-    private boolean isReady;
+    private boolean prepared;
 
-    public static Behavior<Message> create(Isolation isolation) {
+    public static Behavior<Message> create(NetworkIsolation isolation) {
         return Behaviors.setup(context ->
                 Behaviors.withTimers(timers -> new DrillActor(context, timers, isolation)));
     }
 
     private DrillActor(
-            ActorContext<Message> context, TimerScheduler<Message> timers, Isolation isolation) {
+            ActorContext<Message> context, TimerScheduler<Message> timers, NetworkIsolation isolation) {
         super(context);
         context.setLoggerName(DrillActor.class);
         this.timers = timers;
         this.isolation = isolation;
         // An earlier process may have ended while it was cut off.
-        tidyLater();
+        scheduleCleanup();
     }
 
     @Override
@@ -82,51 +82,51 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
 
     private Behavior<Message> onMessage(Message message) {
         switch (message) {
-            case GetReady(var replyTo) when isBusy() -> replyTo.tell(busy());
-            case GetReady asked -> {
-                isReady = false;
-                keepFor(READY);
+            case Prepare(var replyTo) when isReserved() -> replyTo.tell(busyRefusal());
+            case Prepare request -> {
+                prepared = false;
+                reserveFor(RESERVATION_TIMEOUT);
                 getContext()
                         .pipeToSelf(
-                                isolation.obstacle(),
-                                (obstacle, failure) ->
-                                        new Checked(
-                                                asked,
-                                                obstacle == null
+                                isolation.checkPrerequisites(),
+                                (problem, failure) ->
+                                        new PrerequisitesChecked(
+                                                request,
+                                                problem == null
                                                         ? Optional.of(String.valueOf(failure))
-                                                        : obstacle));
+                                                        : problem));
             }
-            case Checked(var asked, var obstacle) -> {
-                isReady = obstacle.isEmpty();
-                if (!isReady) {
-                    keepFor(Duration.ZERO);
+            case PrerequisitesChecked(var request, var problem) -> {
+                prepared = problem.isEmpty();
+                if (!prepared) {
+                    reserveFor(Duration.ZERO);
                 }
-                asked.replyTo().tell(new Consent(obstacle));
+                request.replyTo().tell(new Consent(problem));
             }
-            case AskFree(var replyTo) ->
-                    replyTo.tell(isBusy() ? busy() : new Consent(Optional.empty()));
-            case CutOff() when isReady && isBusy() -> cutOff();
-            case CutOff() ->
+            case CheckIdle(var replyTo) ->
+                    replyTo.tell(isReserved() ? busyRefusal() : new Consent(Optional.empty()));
+            case Isolate() when prepared && isReserved() -> isolate();
+            case Isolate() ->
                     getContext()
                             .getLog()
                             .warn("drill: isolation request arrived too late and was ignored");
-            case Tidy() -> tidy();
+            case CleanUp() -> cleanUp();
         }
         return this;
     }
 
-    private void cutOff() {
+    private void isolate() {
         getContext()
                 .getLog()
                 .warn(
                         "drill: isolating this server from all other nodes for {} s",
-                        LENGTH.toSeconds());
-        isReady = false;
-        keepFor(LENGTH);
-        tidyLater();
+                        ISOLATION_DURATION.toSeconds());
+        prepared = false;
+        reserveFor(ISOLATION_DURATION);
+        scheduleCleanup();
         var log = getContext().getLog();
         isolation
-                .cutOff(LENGTH)
+                .isolate(ISOLATION_DURATION)
                 .whenComplete((_, failure) -> {
                     if (failure != null) {
                         log.error("drill: could not isolate this server", failure);
@@ -135,15 +135,15 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
     }
 
     /** A later call takes the place of an earlier one, which would end a new drill too early. */
-    private void tidyLater() {
-        timers.startSingleTimer(new Tidy(), SETTLED);
+    private void scheduleCleanup() {
+        timers.startSingleTimer(new CleanUp(), CLEANUP_DELAY);
     }
 
     /** What is left drops nothing any more. */
-    private void tidy() {
+    private void cleanUp() {
         var log = getContext().getLog();
         isolation
-                .tidy()
+                .cleanUp()
                 .whenComplete((_, failure) -> {
                     if (failure != null) {
                         log.info(
@@ -153,15 +153,15 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
                 });
     }
 
-    private boolean isBusy() {
-        return !busyUntil.hasPassed();
+    private boolean isReserved() {
+        return !reservedUntil.hasPassed();
     }
 
-    private void keepFor(Duration time) {
-        busyUntil = TimeMark.after(time);
+    private void reserveFor(Duration duration) {
+        reservedUntil = TimeMark.after(duration);
     }
 
-    private static Consent busy() {
+    private static Consent busyRefusal() {
         return new Consent(
                 Optional.of(
                         "Another drill is in progress or about to start. Try again in a minute"));

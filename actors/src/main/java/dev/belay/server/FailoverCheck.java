@@ -32,44 +32,44 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     sealed interface Message {}
 
     /** The server's node sends this every second or so, while it may run VMs. */
-    record Look() implements Message {}
+    record Tick() implements Message {}
 
-    private record Looked(Candidate candidate, List<String> problems) implements Message {}
+    private record CheckCompleted(Candidate candidate, List<String> problems) implements Message {}
 
     /** What was seen must not be much older, as the server may have to take over at any moment. */
-    private static final Duration PAUSE = Duration.ofSeconds(10);
+    private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(10);
 
     /** A look at storage that is away would last for ever. */
-    private static final Duration PATIENCE = Duration.ofSeconds(20);
+    private static final Duration CHECK_TIMEOUT = Duration.ofSeconds(20);
 
     /** The journal keeps what is told, so that is cut at some sentences. */
-    private static final int MOST_CHARACTERS = 600;
+    private static final int MAX_SUMMARY_LENGTH = 600;
 
-    private record Known(Candidate candidate, String problems, long at) {}
+    private record CheckResult(Candidate candidate, String problems, long checkedAtNanos) {}
 
     private final Supplier<List<Candidate>> candidates;
     private final Function<VmSpec, CompletionStage<List<String>>> check;
     private final Consumer<Map<VmName, String>> listener;
-    private final Duration pause;
-    private final Duration patience;
-    private final Map<VmName, Known> known = new HashMap<>();
+    private final Duration recheckInterval;
+    private final Duration checkTimeout;
+    private final Map<VmName, CheckResult> results = new HashMap<>();
 
     /** To be looked at, the longest unseen first. */
-    private final Deque<Candidate> due = new ArrayDeque<>();
+    private final Deque<Candidate> dueCandidates = new ArrayDeque<>();
 
     /** The latest look at each; one that was given up may still hang. */
-    private final Map<VmName, CompletableFuture<List<String>>> looks = new HashMap<>();
+    private final Map<VmName, CompletableFuture<List<String>>> pendingChecks = new HashMap<>();
 
     /** Those of the last round, and when the next look at one of them is due. */
-    private List<Candidate> seen = List.of();
+    private List<Candidate> lastCandidates = List.of();
 
-    private long again = System.nanoTime();
+    private long nextRoundAtNanos = System.nanoTime();
 
-    private boolean looking;
-    private long told = System.nanoTime();
+    private boolean checkInProgress;
+    private long lastReportedAtNanos = System.nanoTime();
 
     /** Empty: nothing was told yet. */
-    private Optional<Map<VmName, String>> last = Optional.empty();
+    private Optional<Map<VmName, String>> lastReport = Optional.empty();
 
     /**
      * @param check what keeps this server from starting it; cheap
@@ -79,17 +79,17 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
             Supplier<List<Candidate>> candidates,
             Function<VmSpec, CompletionStage<List<String>>> check,
             Consumer<Map<VmName, String>> listener) {
-        return create(candidates, check, listener, PAUSE, PATIENCE);
+        return create(candidates, check, listener, RECHECK_INTERVAL, CHECK_TIMEOUT);
     }
 
     static Behavior<Message> create(
             Supplier<List<Candidate>> candidates,
             Function<VmSpec, CompletionStage<List<String>>> check,
             Consumer<Map<VmName, String>> listener,
-            Duration pause,
-            Duration patience) {
+            Duration recheckInterval,
+            Duration checkTimeout) {
         return Behaviors.setup(context ->
-                new FailoverCheck(context, candidates, check, listener, pause, patience));
+                new FailoverCheck(context, candidates, check, listener, recheckInterval, checkTimeout));
     }
 
     private FailoverCheck(
@@ -97,128 +97,128 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
             Supplier<List<Candidate>> candidates,
             Function<VmSpec, CompletionStage<List<String>>> check,
             Consumer<Map<VmName, String>> listener,
-            Duration pause,
-            Duration patience) {
+            Duration recheckInterval,
+            Duration checkTimeout) {
         super(context);
         context.setLoggerName(FailoverCheck.class);
         this.candidates = candidates;
         this.check = check;
         this.listener = listener;
-        this.pause = pause;
-        this.patience = patience;
+        this.recheckInterval = recheckInterval;
+        this.checkTimeout = checkTimeout;
     }
 
     @Override
     public Receive<Message> createReceive() {
         return newReceiveBuilder()
-                .onMessage(Look.class, _ -> begin())
-                .onMessage(Looked.class, this::looked)
+                .onMessage(Tick.class, _ -> startRound())
+                .onMessage(CheckCompleted.class, this::onCheckCompleted)
                 .build();
     }
 
     /** Begins a round, unless one goes on or none is due. */
-    private Behavior<Message> begin() {
-        if (looking) {
+    private Behavior<Message> startRound() {
+        if (checkInProgress) {
             return this;
         }
-        var all = candidates.get();
-        if (all == seen && System.nanoTime() - again < 0) {
+        var currentCandidates = candidates.get();
+        if (currentCandidates == lastCandidates && System.nanoTime() - nextRoundAtNanos < 0) {
             return this;
         }
-        seen = all;
+        lastCandidates = currentCandidates;
         var names =
-                all.stream().map(candidate -> candidate.vm().name()).collect(Collectors.toSet());
-        known.keySet().retainAll(names);
-        looks.values().removeIf(CompletableFuture::isDone);
+                currentCandidates.stream().map(candidate -> candidate.vm().name()).collect(Collectors.toSet());
+        results.keySet().retainAll(names);
+        pendingChecks.values().removeIf(CompletableFuture::isDone);
         long now = System.nanoTime();
-        all.stream()
+        currentCandidates.stream()
                 .filter(candidate -> isDue(candidate, now))
-                .sorted(Comparator.comparingLong(candidate -> -unseen(candidate, now)))
-                .forEach(due::add);
-        again = due.isEmpty() ? now + pause.toNanos() - longestUnseen(now) : now;
-        return next();
+                .sorted(Comparator.comparingLong(candidate -> -resultAgeNanos(candidate, now)))
+                .forEach(dueCandidates::add);
+        nextRoundAtNanos = dueCandidates.isEmpty() ? now + recheckInterval.toNanos() - oldestResultAgeNanos(now) : now;
+        return checkNext();
     }
 
-    private Behavior<Message> looked(Looked looked) {
-        looking = false;
-        known.put(
-                looked.candidate().vm().name(),
-                new Known(looked.candidate(), inShort(looked.problems()), System.nanoTime()));
-        return next();
+    private Behavior<Message> onCheckCompleted(CheckCompleted completion) {
+        checkInProgress = false;
+        results.put(
+                completion.candidate().vm().name(),
+                new CheckResult(completion.candidate(), summarize(completion.problems()), System.nanoTime()));
+        return checkNext();
     }
 
-    private Behavior<Message> next() {
-        tell();
-        var candidate = due.poll();
+    private Behavior<Message> checkNext() {
+        reportIfNeeded();
+        var candidate = dueCandidates.poll();
         if (candidate != null) {
-            looking = true;
-            look(candidate);
+            checkInProgress = true;
+            startCheck(candidate);
         }
         return this;
     }
 
     private boolean isDue(Candidate candidate, long now) {
-        var before = known.get(candidate.vm().name());
-        return before == null
-                || !before.candidate().equals(candidate)
-                || now - before.at() > pause.toNanos();
+        var previous = results.get(candidate.vm().name());
+        return previous == null
+                || !previous.candidate().equals(candidate)
+                || now - previous.checkedAtNanos() > recheckInterval.toNanos();
     }
 
-    private long unseen(Candidate candidate, long now) {
-        var before = known.get(candidate.vm().name());
-        return before == null ? Long.MAX_VALUE : now - before.at();
+    private long resultAgeNanos(Candidate candidate, long now) {
+        var previous = results.get(candidate.vm().name());
+        return previous == null ? Long.MAX_VALUE : now - previous.checkedAtNanos();
     }
 
-    private long longestUnseen(long now) {
-        return known.values().stream().mapToLong(one -> now - one.at()).max().orElse(0);
+    private long oldestResultAgeNanos(long now) {
+        return results.values().stream().mapToLong(result -> now - result.checkedAtNanos()).max().orElse(0);
     }
 
-    private void look(Candidate candidate) {
+    private void startCheck(Candidate candidate) {
         var name = candidate.vm().name();
-        if (!candidate.taken().isEmpty()) {
-            getContext().getSelf().tell(new Looked(candidate, candidate.taken()));
+        if (!candidate.diskConflicts().isEmpty()) {
+            getContext().getSelf().tell(new CheckCompleted(candidate, candidate.diskConflicts()));
             return;
         }
-        var before = looks.get(name);
-        if (before != null && !before.isDone()) {
+        var previous = pendingChecks.get(name);
+        if (previous != null && !previous.isDone()) {
             // Another one would hang, too, and hold one more thread.
-            getContext().getSelf().tell(new Looked(candidate, unanswered()));
+            getContext().getSelf().tell(new CheckCompleted(candidate, timeoutProblems()));
             return;
         }
-        var look = check.apply(candidate.vm()).toCompletableFuture();
-        looks.put(name, look);
+        var future = check.apply(candidate.vm()).toCompletableFuture();
+        pendingChecks.put(name, future);
         getContext()
                 .pipeToSelf(
-                        look.copy().orTimeout(patience.toMillis(), TimeUnit.MILLISECONDS),
+                        future.copy().orTimeout(checkTimeout.toMillis(), TimeUnit.MILLISECONDS),
                         (problems, _) ->
-                                new Looked(candidate, problems == null ? unanswered() : problems));
+                                new CheckCompleted(candidate, problems == null ? timeoutProblems() : problems));
     }
 
-    private List<String> unanswered() {
+    private List<String> timeoutProblems() {
         return List.of(
                 "The check of the VM's prerequisites timed out after %d s."
-                        .formatted(patience.toSeconds()));
+                        .formatted(checkTimeout.toSeconds()));
     }
 
-    private void tell() {
-        var lacks = new HashMap<VmName, String>();
-        known.forEach((name, vm) -> {
-            if (!vm.problems().isEmpty() || vm.candidate().vm().adopted().isPresent()) {
-                lacks.put(name, vm.problems());
+    private void reportIfNeeded() {
+        var problemsByVm = new HashMap<VmName, String>();
+        results.forEach((name, result) -> {
+            if (!result.problems().isEmpty() || result.candidate().vm().adopted().isPresent()) {
+                problemsByVm.put(name, result.problems());
             }
         });
         long now = System.nanoTime();
         // Half of a quick first round would take back what an earlier process told.
-        boolean isNews = last.map(before -> !before.equals(lacks)).orElse(due.isEmpty());
-        if (isNews || now - told >= pause.toNanos()) {
-            told = now;
-            last = Optional.of(Map.copyOf(lacks));
-            listener.accept(Map.copyOf(lacks));
+        boolean changed = lastReport.map(previous -> !previous.equals(problemsByVm)).orElse(dueCandidates.isEmpty());
+        if (changed || now - lastReportedAtNanos >= recheckInterval.toNanos()) {
+            lastReportedAtNanos = now;
+            lastReport = Optional.of(Map.copyOf(problemsByVm));
+            listener.accept(Map.copyOf(problemsByVm));
         }
     }
 
-    private static String inShort(List<String> problems) {
-        var all = String.join(" ", problems);
-        return all.length() <= MOST_CHARACTERS ? all : all.substring(0, MOST_CHARACTERS - 1) + "…";
+    private static String summarize(List<String> problems) {
+        var summary = String.join(" ", problems);
+        return summary.length() <= MAX_SUMMARY_LENGTH ? summary : summary.substring(0, MAX_SUMMARY_LENGTH - 1) + "…";
     }
 }

@@ -6,9 +6,9 @@ import java.util.concurrent.CompletableFuture;
 /** Switches servers off for good: an IPMI board, a switched power strip, a hypervisor below. */
 public interface FenceAgent {
     /**
-     * @param off it was switched off and that was confirmed; less is no proof (safety.md 15)
+     * @param poweredOff it was switched off and that was confirmed; less is no proof (safety.md 15)
      */
-    record Result(boolean off, String detail) {}
+    record Result(boolean poweredOff, String detail) {}
 
     /** Whether there is an agent for this server at all. */
     boolean handles(ServerName server);
@@ -17,5 +17,5 @@ public interface FenceAgent {
      * Bounded in time; ends with a result in any case, unless it is cancelled: then whatever was
      * not done yet is not done any more.
      */
-    CompletableFuture<Result> off(ServerName server);
+    CompletableFuture<Result> powerOff(ServerName server);
 }

@@ -1,6 +1,6 @@
 package dev.belay.server;
 
-import dev.belay.replica.GuestLine;
+import dev.belay.replica.GuestChannel;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Optional;
@@ -18,7 +18,7 @@ import org.apache.pekko.stream.javadsl.StreamRefs;
 import org.apache.pekko.util.ByteString;
 
 /**
- * A {@link GuestLine} that another node uses. Whoever reads slowly holds up the guest's side, and
+ * A {@link GuestChannel} that another node uses. Whoever reads slowly holds up the guest's side, and
  * nobody's memory fills.
  *
  * @param fromGuest what the guest sends
@@ -27,46 +27,46 @@ import org.apache.pekko.util.ByteString;
 public record GuestStreams(
         Source<ByteString, NotUsed> fromGuest, Sink<ByteString, NotUsed> toGuest) {
     /** A line waits for its guest; no thread of the actors may do that. */
-    private static final Executor WAITING =
-            work -> Thread.ofVirtual().name("guest-line").start(work);
+    private static final Executor BLOCKING_EXECUTOR =
+            task -> Thread.ofVirtual().name("guest-line").start(task);
 
     /** Offers the line to whoever asked for it. Unless that one comes soon, the line is closed. */
-    static ServerDesk.GuestOpened offer(GuestLine line, ActorSystem<?> system) {
-        var refs = StreamRefResolver.get(system);
-        var from = source(line).runWith(StreamRefs.sourceRef(), system);
-        var to = StreamRefs.<ByteString>sinkRef().to(sink(line)).run(system);
-        return new ServerDesk.GuestOpened(
-                Optional.empty(), refs.toSerializationFormat(from), refs.toSerializationFormat(to));
+    static ServerQueryHandler.ChannelOpened publish(GuestChannel channel, ActorSystem<?> system) {
+        var resolver = StreamRefResolver.get(system);
+        var sourceRef = source(channel).runWith(StreamRefs.sourceRef(), system);
+        var sinkRef = StreamRefs.<ByteString>sinkRef().to(sink(channel)).run(system);
+        return new ServerQueryHandler.ChannelOpened(
+                Optional.empty(), resolver.toSerializationFormat(sourceRef), resolver.toSerializationFormat(sinkRef));
     }
 
     /** What another node has offered. */
-    public static GuestStreams of(ServerDesk.GuestOpened opened, ActorSystem<?> system) {
-        var refs = StreamRefResolver.get(system);
+    public static GuestStreams of(ServerQueryHandler.ChannelOpened opened, ActorSystem<?> system) {
+        var resolver = StreamRefResolver.get(system);
         return new GuestStreams(
-                refs.<ByteString>resolveSourceRef(opened.fromGuest()).getSource(),
-                refs.<ByteString>resolveSinkRef(opened.toGuest()).getSink());
+                resolver.<ByteString>resolveSourceRef(opened.fromGuest()).getSource(),
+                resolver.<ByteString>resolveSinkRef(opened.toGuest()).getSink());
     }
 
     /** What comes, for somebody who says nothing. Whoever stops listening closes the line. */
-    public Source<ByteString, NotUsed> listening() {
+    public Source<ByteString, NotUsed> readOnlySource() {
         return Source.<ByteString>maybe()
                 .mapMaterializedValue(_ -> NotUsed.getInstance())
                 .via(Flow.fromSinkAndSourceCoupled(toGuest, fromGuest));
     }
 
-    private static Source<ByteString, NotUsed> source(GuestLine line) {
+    private static Source<ByteString, NotUsed> source(GuestChannel channel) {
         return Source.unfoldResourceAsync(
-                () -> CompletableFuture.completedFuture(line),
-                open -> CompletableFuture.supplyAsync(() -> next(open), WAITING),
-                open -> {
-                    open.close();
+                () -> CompletableFuture.completedFuture(channel),
+                resource -> CompletableFuture.supplyAsync(() -> readNext(resource), BLOCKING_EXECUTOR),
+                resource -> {
+                    resource.close();
                     return CompletableFuture.completedFuture(Done.getInstance());
                 });
     }
 
-    private static Optional<ByteString> next(GuestLine line) {
+    private static Optional<ByteString> readNext(GuestChannel channel) {
         try {
-            return Optional.of(line.read())
+            return Optional.of(channel.read())
                     .filter(bytes -> bytes.length > 0)
                     .map(ByteString::fromArray);
         } catch (IOException e) {
@@ -74,22 +74,22 @@ public record GuestStreams(
         }
     }
 
-    private static Sink<ByteString, NotUsed> sink(GuestLine line) {
+    private static Sink<ByteString, NotUsed> sink(GuestChannel channel) {
         return Flow.of(ByteString.class)
-                .mapAsync(1, bytes -> write(line, bytes))
-                .to(Sink.onComplete(_ -> line.close()));
+                .mapAsync(1, bytes -> write(channel, bytes))
+                .to(Sink.onComplete(_ -> channel.close()));
     }
 
-    private static CompletionStage<Done> write(GuestLine line, ByteString bytes) {
+    private static CompletionStage<Done> write(GuestChannel channel, ByteString bytes) {
         return CompletableFuture.supplyAsync(
                 () -> {
                     try {
-                        line.write(bytes.toArray());
+                        channel.write(bytes.toArray());
                         return Done.getInstance();
                     } catch (IOException e) {
                         throw new UncheckedIOException(e);
                     }
                 },
-                WAITING);
+                BLOCKING_EXECUTOR);
     }
 }

@@ -14,20 +14,20 @@ import java.util.Optional;
  * The incarnation that this server was given last, with the boot in which it was, and whether it
  * was ended since, and the terms of its leases: one line, written whole or not at all.
  *
- * @param terms of the leases of the incarnations that are saved
+ * @param leaseTerms of the leases of the incarnations that are saved
  */
-public record IncarnationFile(Path path, LeaseTerms terms) {
-    private static final String CLEAN = "clean";
-    private static final String LEASE = "lease=";
+public record IncarnationFile(Path path, LeaseTerms leaseTerms) {
+    private static final String CLEANED_UP_TOKEN = "clean";
+    private static final String LEASE_PREFIX = "lease=";
 
     /**
-     * @param clean everything that it ran was killed and that was or may have been said: it is
+     * @param cleanedUp everything that it ran was killed and that was or may have been said: it is
      *     never used again
      */
-    public record Saved(String bootId, Incarnation incarnation, boolean clean) {
+    public record Entry(String bootId, Incarnation incarnation, boolean cleanedUp) {
         /** What may be renewed before anything else happens: its replicas may still run. */
-        public Incarnation usableIn(String boot) {
-            return bootId.equals(boot) && !clean ? incarnation : Incarnation.NONE;
+        public Incarnation renewableIncarnation(String currentBootId) {
+            return bootId.equals(currentBootId) && !cleanedUp ? incarnation : Incarnation.NONE;
         }
     }
 
@@ -35,14 +35,14 @@ public record IncarnationFile(Path path, LeaseTerms terms) {
      * Empty when there is none, or none that can be read: the server then asks as one that knows
      * nothing.
      */
-    public Optional<Saved> read() {
+    public Optional<Entry> read() {
         try {
-            var parts =
-                    words().stream().filter(word -> !word.startsWith(LEASE)).toArray(String[]::new);
-            boolean clean = parts.length == 3 && parts[2].equals(CLEAN);
-            return parts.length == 2 || clean
+            var tokens =
+                    readTokens().stream().filter(token -> !token.startsWith(LEASE_PREFIX)).toArray(String[]::new);
+            boolean cleanedUp = tokens.length == 3 && tokens[2].equals(CLEANED_UP_TOKEN);
+            return tokens.length == 2 || cleanedUp
                     ? Optional.of(
-                            new Saved(parts[0], new Incarnation(Long.parseLong(parts[1])), clean))
+                            new Entry(tokens[0], new Incarnation(Long.parseLong(tokens[1])), cleanedUp))
                     : Optional.empty();
         } catch (IOException | NumberFormatException e) {
             return Optional.empty();
@@ -53,42 +53,42 @@ public record IncarnationFile(Path path, LeaseTerms terms) {
      * Why what was saved cannot be held with the terms that this node has now; empty: it can, or
      * was saved by a version that did not write them.
      */
-    public Optional<String> otherTerms() {
+    public Optional<String> conflictingLeaseTerms() {
         try {
-            return words().stream()
-                    .filter(word -> word.startsWith(LEASE))
-                    .filter(word -> !word.equals(inOneWord(terms)))
-                    .map(word -> word.substring(LEASE.length()))
+            return readTokens().stream()
+                    .filter(token -> token.startsWith(LEASE_PREFIX))
+                    .filter(token -> !token.equals(formatTerms(leaseTerms)))
+                    .map(token -> token.substring(LEASE_PREFIX.length()))
                     .findFirst();
         } catch (IOException e) {
             return Optional.empty();
         }
     }
 
-    private List<String> words() throws IOException {
+    private List<String> readTokens() throws IOException {
         return List.of(Files.readString(path).strip().split(" "));
     }
 
-    private static String inOneWord(LeaseTerms terms) {
+    private static String formatTerms(LeaseTerms leaseTerms) {
         return "%s%d/%d/%dms"
                 .formatted(
-                        LEASE,
-                        terms.duration().toMillis(),
-                        terms.renewal().toMillis(),
-                        terms.margin().toMillis());
+                        LEASE_PREFIX,
+                        leaseTerms.duration().toMillis(),
+                        leaseTerms.renewal().toMillis(),
+                        leaseTerms.margin().toMillis());
     }
 
     /** On the disk when this returns. */
-    public void write(Saved saved) {
+    public void write(Entry entry) {
         try {
             DurableFile.write(
                     path,
                     "%s %d%s %s%n"
                             .formatted(
-                                    saved.bootId(),
-                                    saved.incarnation().value(),
-                                    saved.clean() ? " " + CLEAN : "",
-                                    inOneWord(terms)));
+                                    entry.bootId(),
+                                    entry.incarnation().value(),
+                                    entry.cleanedUp() ? " " + CLEANED_UP_TOKEN : "",
+                                    formatTerms(leaseTerms)));
         } catch (IOException e) {
             throw new UncheckedIOException("Cannot save the incarnation to " + path, e);
         }

@@ -10,10 +10,10 @@ public interface Sensor {
     String name();
 
     /** Between two looks. */
-    Duration pause();
+    Duration pollInterval();
 
     /** Parts that are there for certain: one that hangs from the first look on is told, too. */
-    default List<Component> known() {
+    default List<Component> knownComponents() {
         return List.of();
     }
 
@@ -21,5 +21,5 @@ public interface Sensor {
      * What it sees now, of all parts of its kind. May block for as long as a part hangs: a look
      * that is not answered is a reading, too. Always called by the same thread, its own.
      */
-    List<Component> look();
+    List<Component> poll();
 }

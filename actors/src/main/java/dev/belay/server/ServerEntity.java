@@ -1,17 +1,18 @@
 package dev.belay.server;
 
-import dev.belay.cluster.Membership;
+import dev.belay.model.WireName;
+import dev.belay.cluster.ServerFailureDetector;
 import dev.belay.decision.Decision;
-import dev.belay.decision.access.Asked;
-import dev.belay.decision.cluster.ClusterLife;
-import dev.belay.decision.server.Losses;
+import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.cluster.ClusterStateMachine;
+import dev.belay.decision.server.FailureHistory;
 import dev.belay.decision.server.ServerAction;
 import dev.belay.decision.server.ServerEvent;
-import dev.belay.decision.server.ServerHistory;
+import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerInput;
-import dev.belay.decision.server.ServerLife;
+import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.decision.server.ServerState;
-import dev.belay.entity.DecidingEntity;
+import dev.belay.entity.StateMachineEntity;
 import dev.belay.entity.Reply;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
@@ -30,11 +31,11 @@ import org.apache.pekko.cluster.sharding.typed.javadsl.EntityTypeKey;
 import org.apache.pekko.persistence.typed.javadsl.Effect;
 
 /**
- * Runs {@link ServerLife} for one server. One per server in the cluster, on its arbiter. A new
+ * Runs {@link ServerStateMachine} for one server. One per server in the cluster, on its arbiter. A new
  * process waits everything out afresh (safety.md 13).
  */
 public final class ServerEntity
-        extends DecidingEntity<
+        extends StateMachineEntity<
                 ServerEntity.Message, ServerInput, ServerEvent, ServerState, ServerAction> {
     public static final EntityTypeKey<Message> KEY = EntityTypeKey.create(Message.class, "server");
 
@@ -45,311 +46,311 @@ public final class ServerEntity
      *
      * @param address where the node says that it is; a second node of the same name is somewhere
      *     else
-     * @param change the terms of its leases shall be the cluster's
+     * @param replaceLeaseTerms the terms of its leases shall be the cluster's
      */
-    public record Join(ServerInput.Join input, String address, boolean change) implements Message {}
+    public record Join(ServerInput.Join input, String address, @WireName("change") boolean replaceLeaseTerms) implements Message {}
 
     /** From a VM's entity. */
-    public record News(ServerInput input) implements Message {}
+    public record DeliverInput(ServerInput input) implements Message {}
 
     /** An operator's request; the sender waits for the outcome. */
     public record Request(ServerInput.Request input, ActorRef<Reply<ServerState>> replyTo)
             implements Message {}
 
     /** The same, with who made it. */
-    public record Signed(Asked by, Request request) implements Message {}
+    public record AuditedRequest(@WireName("by") RequestAudited audit, Request request) implements Message {}
 
     /** Internal: whatever VMs wanted in the meantime is there. */
-    private record Wished() implements Message {}
+    private record ProcessBatch() implements Message {}
 
     /** Internal. {@code incarnation}: the one that was known when it was seen or missed. */
-    record Seen(Membership.News news, Incarnation incarnation) implements Message {}
+    record LivenessReported(ServerFailureDetector.Notification notification, Incarnation incarnation) implements Message {}
 
-    record Told(ServerInput input) implements Message {}
+    record InternalInput(ServerInput input) implements Message {}
 
     /**
      * A lease has been waited out.
      *
-     * @param looks how often the last news of its server was too old by then
+     * @param retries how often the last news of its server was too old by then
      */
-    record Waited(ServerAction.AwaitLease lease, String how, int looks) implements Message {}
+    record LeaseWaitElapsed(ServerAction.AwaitLeaseExpiry action, String detail, int retries) implements Message {}
 
     /** What the cluster's terms are, now that the node has said its own. */
-    record Agreed(Join join, LeaseTerms cluster) implements Message {}
+    record LeaseTermsReceived(Join join, LeaseTerms clusterTerms) implements Message {}
 
     /** The node asks again. */
-    record NotAgreed(Throwable why) implements Message {}
+    record LeaseTermsRequestFailed(Throwable cause) implements Message {}
 
     /** A call of the fence agent that has not ended. */
-    private record Call(Incarnation incarnation, CompletableFuture<FenceAgent.Result> result) {}
+    private record FenceAgentCall(Incarnation incarnation, CompletableFuture<FenceAgent.Result> result) {}
 
     /** Membership tells several times a second of whom it misses. */
-    private static final long LATELY = Duration.ofMillis(500).toNanos();
+    private static final long MAX_LOSS_REPORT_AGE_NANOS = Duration.ofMillis(500).toNanos();
 
-    private static final long WISHED_FOR_LONG = Duration.ofSeconds(1).toNanos();
+    private static final long BATCH_RESEND_NANOS = Duration.ofSeconds(1).toNanos();
 
-    private static final Duration LOOK_AGAIN = Duration.ofMillis(200);
-    private static final int MOST_LOOKS = 2;
+    private static final Duration RECHECK_DELAY = Duration.ofMillis(200);
+    private static final int MAX_RECHECKS = 2;
 
     /**
      * What was missed last.
      *
-     * @param at on System.nanoTime
+     * @param receivedAtNanos on System.nanoTime
      */
-    private record Miss(Membership.Lost lost, Incarnation incarnation, long at) {}
+    private record LossReport(ServerFailureDetector.ServerLost loss, Incarnation incarnation, long receivedAtNanos) {}
 
-    public static Behavior<Message> create(ServerName name, ServerSurroundings surroundings) {
-        return supervised(shell -> new ServerEntity(shell, name, surroundings));
+    public static Behavior<Message> create(ServerName name, ServerEntityEnvironment environment) {
+        return supervised(entityContext -> new ServerEntity(entityContext, name, environment));
     }
 
     private final ActorContext<Message> context;
     private final ServerName name;
-    private final ServerSurroundings surroundings;
-    private Incarnation newest = Incarnation.NONE;
-    private Optional<Call> call = Optional.empty();
-    private Optional<Miss> miss = Optional.empty();
+    private final ServerEntityEnvironment environment;
+    private Incarnation currentIncarnation = Incarnation.NONE;
+    private Optional<FenceAgentCall> fenceAgentCall = Optional.empty();
+    private Optional<LossReport> lastLossReport = Optional.empty();
 
     /** In their order. */
-    private final List<ServerInput> wishes = new ArrayList<>();
+    private final List<ServerInput> batchedRequests = new ArrayList<>();
 
-    /** When {@link Wished} was sent last, on System.nanoTime. */
-    private long wishedAt;
+    /** When {@link ProcessBatch} was sent last, on System.nanoTime. */
+    private long batchScheduledAtNanos;
 
-    private ServerEntity(Shell<Message> shell, ServerName name, ServerSurroundings surroundings) {
-        super(shell, "server", name.value());
-        this.context = shell.context();
+    private ServerEntity(EntityContext<Message> entityContext, ServerName name, ServerEntityEnvironment environment) {
+        super(entityContext, "server", name.value());
+        this.context = entityContext.context();
         this.name = name;
-        this.surroundings = surroundings;
+        this.environment = environment;
     }
 
     @Override
     public ServerState emptyState() {
-        return ServerHistory.NEW;
+        return ServerEventApplier.INITIAL_STATE;
     }
 
     @Override
     protected ServerState apply(ServerState state, ServerEvent event) {
-        return ServerHistory.apply(state, event);
+        return ServerEventApplier.apply(state, event);
     }
 
     @Override
-    protected List<ServerAction> pending(ServerState state) {
-        return ServerLife.pending(state);
+    protected List<ServerAction> pendingActions(ServerState state) {
+        return ServerStateMachine.pendingActions(state);
     }
 
     @Override
     protected Decision<ServerEvent, ServerAction> decide(ServerState state, ServerInput input) {
-        return ServerLife.decide(name, state, Instant.now(), input);
+        return ServerStateMachine.decide(name, state, Instant.now(), input);
     }
 
     /** What is missed while an admission is being stored was missed of the one before. */
     @Override
-    protected void stored(ServerState state) {
-        newest =
-                state instanceof ServerState.Known known
-                        ? known.server().incarnation()
+    protected void onPersisted(ServerState state) {
+        currentIncarnation =
+                state instanceof ServerState.Registered registered
+                        ? registered.server().incarnation()
                         : Incarnation.NONE;
     }
 
     @Override
-    protected void recovered(ServerState state) {
-        surroundings.watch(
+    protected void onRecovered(ServerState state) {
+        environment.subscribe(
                 name,
-                context.messageAdapter(Membership.News.class, news -> new Seen(news, newest)));
+                context.messageAdapter(ServerFailureDetector.Notification.class, notification -> new LivenessReported(notification, currentIncarnation)));
     }
 
     @Override
     protected Effect<Object, ServerState> onMessage(ServerState state, Message message) {
         return switch (message) {
             case Join join -> {
-                replayIfBehind(surroundings.newest(persistenceId().id()));
-                var expected = surroundings.address(name);
+                replayIfBehind(environment.lastSequenceNr(persistenceId().id()));
+                var expectedAddress = environment.address(name);
                 var address = join.address();
-                if (!expected.equals(address)) {
+                if (!expectedAddress.equals(address)) {
                     context.getLog()
                             .error(
                                     "node at {} not admitted: it uses the name {}, but {} is at {}. Give it a unique name.",
                                     address,
                                     name,
                                     name,
-                                    expected);
+                                    expectedAddress);
                     yield Effect().none();
                 }
-                var terms =
-                        surroundings
-                                .agree(join.input().terms(), join.change())
+                var pendingTerms =
+                        environment
+                                .proposeLeaseTerms(join.input().terms(), join.replaceLeaseTerms())
                                 .toCompletableFuture();
-                if (terms.state() == Future.State.SUCCESS) {
-                    yield agreed(state, join, terms.resultNow());
+                if (pendingTerms.state() == Future.State.SUCCESS) {
+                    yield onLeaseTermsReceived(state, join, pendingTerms.resultNow());
                 }
                 context.pipeToSelf(
-                        terms,
-                        (cluster, failure) ->
-                                cluster != null
-                                        ? new Agreed(join, cluster)
-                                        : new NotAgreed(failure));
+                        pendingTerms,
+                        (clusterTerms, failure) ->
+                                clusterTerms != null
+                                        ? new LeaseTermsReceived(join, clusterTerms)
+                                        : new LeaseTermsRequestFailed(failure));
                 yield Effect().none();
             }
-            case Agreed(var join, var cluster) -> agreed(state, join, cluster);
-            case NotAgreed(var why) -> {
+            case LeaseTermsReceived(var join, var clusterTerms) -> onLeaseTermsReceived(state, join, clusterTerms);
+            case LeaseTermsRequestFailed(var cause) -> {
                 context.getLog()
-                        .warn("cluster lease settings are not known yet: {}", why.toString());
+                        .warn("cluster lease settings are not known yet: {}", cause.toString());
                 yield Effect().none();
             }
-            case News(ServerInput.VmWish wish) -> {
+            case DeliverInput(ServerInput.VmRequest vmRequest) -> {
                 long now = System.nanoTime();
                 // One for all that are on their way, unless it was lost.
-                if (wishes.isEmpty() || now - wishedAt > WISHED_FOR_LONG) {
-                    wishedAt = now;
-                    context.getSelf().tell(new Wished());
+                if (batchedRequests.isEmpty() || now - batchScheduledAtNanos > BATCH_RESEND_NANOS) {
+                    batchScheduledAtNanos = now;
+                    context.getSelf().tell(new ProcessBatch());
                 }
-                wishes.add(wish);
+                batchedRequests.add(vmRequest);
                 yield Effect().none();
             }
-            case News(var input) -> run(state, input);
-            case Wished _ when wishes.isEmpty() -> Effect().none();
-            case Wished _ -> {
-                var all = List.copyOf(wishes);
-                wishes.clear();
-                yield runAll(state, all);
+            case DeliverInput(var input) -> process(state, input);
+            case ProcessBatch _ when batchedRequests.isEmpty() -> Effect().none();
+            case ProcessBatch _ -> {
+                var batch = List.copyOf(batchedRequests);
+                batchedRequests.clear();
+                yield processAll(state, batch);
             }
-            case Told(var input) -> run(state, input);
-            case Request(var input, var replyTo) -> run(state, seenFromHere(input), replyTo::tell);
-            case Signed(var by, var request) ->
-                    onBehalfOf(Optional.of(by), () -> onMessage(state, request));
-            case Seen(Membership.Lost lost, var incarnation) -> {
-                miss = Optional.of(new Miss(lost, incarnation, System.nanoTime()));
-                yield run(state, missed(lost, incarnation));
+            case InternalInput(var input) -> process(state, input);
+            case Request(var input, var replyTo) -> process(state, withLocalReachability(input), replyTo::tell);
+            case AuditedRequest(var audit, var request) ->
+                    onBehalfOf(Optional.of(audit), () -> onMessage(state, request));
+            case LivenessReported(ServerFailureDetector.ServerLost loss, var incarnation) -> {
+                lastLossReport = Optional.of(new LossReport(loss, incarnation, System.nanoTime()));
+                yield process(state, toLostInput(loss, incarnation));
             }
-            case Seen(Membership.Heard heard, var incarnation) -> {
-                miss = Optional.empty();
-                yield run(state, new ServerInput.Heard(heard.incarnation().orElse(incarnation)));
+            case LivenessReported(ServerFailureDetector.ServerResponded response, var incarnation) -> {
+                lastLossReport = Optional.empty();
+                yield process(state, new ServerInput.Responded(response.incarnation().orElse(incarnation)));
             }
-            case Waited waited -> waited(state, waited);
+            case LeaseWaitElapsed expiry -> onLeaseWaitElapsed(state, expiry);
         };
     }
 
     /** A node that stood still for a moment hears of the time first, and then who is missed. */
-    private Effect<Object, ServerState> waited(ServerState state, Waited waited) {
-        var now = miss.filter(last -> System.nanoTime() - last.at() < LATELY);
-        if (miss.isPresent() && now.isEmpty() && waited.looks() < MOST_LOOKS) {
+    private Effect<Object, ServerState> onLeaseWaitElapsed(ServerState state, LeaseWaitElapsed expiry) {
+        var recentReport = lastLossReport.filter(report -> System.nanoTime() - report.receivedAtNanos() < MAX_LOSS_REPORT_AGE_NANOS);
+        if (lastLossReport.isPresent() && recentReport.isEmpty() && expiry.retries() < MAX_RECHECKS) {
             context.scheduleOnce(
-                    LOOK_AGAIN,
+                    RECHECK_DELAY,
                     context.getSelf(),
-                    new Waited(waited.lease(), waited.how(), waited.looks() + 1));
+                    new LeaseWaitElapsed(expiry.action(), expiry.detail(), expiry.retries() + 1));
             return Effect().none();
         }
-        return run(
+        return process(
                 state,
-                new ServerInput.LeaseWaited(
-                        waited.lease().incarnation(),
-                        waited.lease().doubt(),
-                        waited.how(),
-                        now.map(last -> missed(last.lost(), last.incarnation()))));
+                new ServerInput.LeaseExpired(
+                        expiry.action().incarnation(),
+                        expiry.action().suspicionId(),
+                        expiry.detail(),
+                        recentReport.map(report -> toLostInput(report.loss(), report.incarnation()))));
     }
 
-    private ServerInput.Lost missed(Membership.Lost lost, Incarnation incarnation) {
+    private ServerInput.Lost toLostInput(ServerFailureDetector.ServerLost loss, Incarnation incarnation) {
         return new ServerInput.Lost(
                 incarnation,
-                lost.evidence(),
-                lost.vanished(),
-                lost.before(),
-                surroundings.isArmed(),
-                surroundings.isFencingInVain(name),
-                haste(lost),
+                loss.evidence(),
+                loss.vanishedCount(),
+                loss.totalCount(),
+                environment.isArmed(),
+                environment.hostsOnlyUnreachablePairs(name),
+                fencingMode(loss),
                 // Each doubt is an event, so no two begin after the same one.
                 lastSequenceNumber(context) + 1);
     }
 
-    private ServerInput.Haste haste(Membership.Lost lost) {
-        boolean isLong =
-                surroundings.fenceAgent().handles(name)
-                        && surroundings
+    private ServerInput.FencingMode fencingMode(ServerFailureDetector.ServerLost loss) {
+        boolean silentTooLong =
+                environment.fenceAgent().handles(name)
+                        && environment
                                 .fenceAfterSilence()
-                                .filter(limit -> lost.silentFor().compareTo(limit) >= 0)
+                                .filter(timeout -> loss.silentFor().compareTo(timeout) >= 0)
                                 .isPresent();
-        if (lost.dead() || isLong) {
-            return ServerInput.Haste.AT_ONCE;
+        if (loss.processDead() || silentTooLong) {
+            return ServerInput.FencingMode.AT_ONCE;
         }
-        return surroundings.holdsHalves(name)
-                ? ServerInput.Haste.WAITED_OUT_AND_SWITCHED_OFF
-                : ServerInput.Haste.WAITED_OUT;
+        return environment.hostsLockstepReplicas(name)
+                ? ServerInput.FencingMode.POWER_OFF_AFTER_LEASE_EXPIRY
+                : ServerInput.FencingMode.AFTER_LEASE_EXPIRY;
     }
 
-    private Effect<Object, ServerState> agreed(ServerState state, Join join, LeaseTerms cluster) {
-        var refusal = ClusterLife.refusal(cluster, join.input().terms());
-        refusal.ifPresent(why -> {
-            context.getLog().warn("{} was not admitted: {}", name, why);
-            surroundings.refuse(name, why);
+    private Effect<Object, ServerState> onLeaseTermsReceived(ServerState state, Join join, LeaseTerms clusterTerms) {
+        var refusal = ClusterStateMachine.checkLeaseTerms(clusterTerms, join.input().terms());
+        refusal.ifPresent(reason -> {
+            context.getLog().warn("{} was not admitted: {}", name, reason);
+            environment.refuseAdmission(name, reason);
         });
-        return refusal.isPresent() ? Effect().none() : run(state, join.input());
+        return refusal.isPresent() ? Effect().none() : process(state, join.input());
     }
 
-    private ServerInput.Request seenFromHere(ServerInput.Request request) {
+    private ServerInput.Request withLocalReachability(ServerInput.Request request) {
         return switch (request) {
-            case ServerInput.ConfirmOff(var incarnation, var answers) ->
-                    new ServerInput.ConfirmOff(incarnation, answers || surroundings.answers(name));
-            case ServerInput.EndQuarantine end -> end;
-            case ServerInput.Maintain wish -> wish;
+            case ServerInput.ConfirmOff(var incarnation, var responding) ->
+                    new ServerInput.ConfirmOff(incarnation, responding || environment.isReachable(name));
+            case ServerInput.EndQuarantine endQuarantine -> endQuarantine;
+            case ServerInput.MaintenanceRequest maintenance -> maintenance;
         };
     }
 
     @Override
-    protected void carryOut(ServerAction action) {
+    protected void dispatch(ServerAction action) {
         switch (action) {
-            case ServerAction.AwaitLease await -> {
-                var wait = await.length().orElseGet(surroundings::longestLeaseWait);
-                var why =
+            case ServerAction.AwaitLeaseExpiry awaitExpiry -> {
+                var delay = awaitExpiry.duration().orElseGet(environment::longestLeaseWait);
+                var reason =
                         "lease expired during the preceding %d ms wait%s"
                                 .formatted(
-                                        wait.toMillis(),
+                                        delay.toMillis(),
                                         // Had it, nobody would listen any more.
-                                        await.doubt() == ServerAction.AwaitLease.FENCED
-                                                        && surroundings.fenceAgent().handles(name)
+                                        awaitExpiry.suspicionId() == ServerAction.AwaitLeaseExpiry.FENCED
+                                                        && environment.fenceAgent().handles(name)
                                                 ? " before any fence agent confirmed"
                                                 : "");
-                once(action, wait, new Waited(await, why, 0));
+                scheduleOnce(action, delay, new LeaseWaitElapsed(awaitExpiry, reason, 0));
             }
-            case ServerAction.AgeLoss(var number) ->
-                    once(action, Losses.WINDOW, new Told(new ServerInput.LossAged(number)));
-            case ServerAction.CoolDown(var incarnation) ->
-                    once(
+            case ServerAction.ScheduleFailureExpiry(var failureNumber) ->
+                    scheduleOnce(action, FailureHistory.WINDOW, new InternalInput(new ServerInput.FailureExpired(failureNumber)));
+            case ServerAction.ScheduleCoolDown(var incarnation) ->
+                    scheduleOnce(
                             action,
-                            surroundings.coolDown(),
-                            new Told(new ServerInput.CooledDown(incarnation)));
+                            environment.coolDown(),
+                            new InternalInput(new ServerInput.CooledDown(incarnation)));
             case ServerAction.CallFenceAgent(var server, var incarnation) ->
                     callFenceAgent(server, incarnation);
-            case ServerAction.CallOffFenceAgent _ -> callOff();
-            case ServerAction.Welcome _, ServerAction.TellClean _, ServerAction.TellVm _ ->
-                    surroundings.carryOut(action);
+            case ServerAction.CancelFenceAgent _ -> cancelFenceAgent();
+            case ServerAction.NotifyAdmitted _, ServerAction.RequestCleanup _, ServerAction.NotifyVm _ ->
+                    environment.dispatch(action);
         }
     }
 
     /** Nobody would hear its answer, and the server may be back by the time that it acts. */
     @Override
-    protected void stopping() {
-        callOff();
+    protected void onStop() {
+        cancelFenceAgent();
     }
 
-    private void callOff() {
-        call.ifPresent(c -> c.result().cancel(true));
+    private void cancelFenceAgent() {
+        fenceAgentCall.ifPresent(call -> call.result().cancel(true));
     }
 
     private void callFenceAgent(ServerName server, Incarnation incarnation) {
-        boolean called = call.filter(c -> c.incarnation().equals(incarnation)).isPresent();
-        if (called || !surroundings.fenceAgent().handles(server)) {
+        boolean alreadyCalled = fenceAgentCall.filter(call -> call.incarnation().equals(incarnation)).isPresent();
+        if (alreadyCalled || !environment.fenceAgent().handles(server)) {
             return;
         }
-        var result = surroundings.fenceAgent().off(server);
-        call = Optional.of(new Call(incarnation, result));
+        var result = environment.fenceAgent().powerOff(server);
+        fenceAgentCall = Optional.of(new FenceAgentCall(incarnation, result));
         context.pipeToSelf(
                 result,
-                (answer, failure) ->
-                        new Told(
-                                answer != null
-                                        ? new ServerInput.AgentAnswered(
-                                                incarnation, answer.off(), answer.detail())
-                                        : new ServerInput.AgentAnswered(
+                (outcome, failure) ->
+                        new InternalInput(
+                                outcome != null
+                                        ? new ServerInput.FenceAgentFinished(
+                                                incarnation, outcome.poweredOff(), outcome.detail())
+                                        : new ServerInput.FenceAgentFinished(
                                                 incarnation, false, String.valueOf(failure))));
     }
 }

@@ -29,21 +29,21 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
  */
 public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
     /** That all parts are well is told so often in a row, and from then on so much less often. */
-    private static final int TOLD_FOR_SURE = 10;
+    private static final int HEALTHY_REPORT_THROTTLE = 10;
 
     public sealed interface Message {}
 
     /** Which incarnation the server serves from now on; empty: none. */
-    record Serves(Optional<Incarnation> incarnation) implements Message {}
+    record IncarnationChanged(Optional<Incarnation> incarnation) implements Message {}
 
     /** It is time to tell again, as news may get lost. */
-    record TellAgain() implements Message {}
+    record Tick() implements Message {}
 
     /** How the parts are now that one sensor looks at. */
-    record Felt(String sensor, List<Component> components) implements Message {}
+    record SensorReported(String sensor, List<Component> components) implements Message {}
 
     /** What this server lacks to start VMs that it may have to take. */
-    record Lacks(Map<VmName, String> lacks) implements Message {}
+    record PrerequisitesChecked(Map<VmName, String> problemsByVm) implements Message {}
 
     /**
      * What is looked at, and who is told.
@@ -53,50 +53,50 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
      *     failed before
      * @param candidates VMs that this server may have to take
      * @param check what keeps the server from running a VM; cheap
-     * @param entity sends to this server's entity
+     * @param sendToEntity sends to this server's entity
      */
-    public record Parts(
+    public record Dependencies(
             List<Sensor> sensors,
             Duration coolDown,
             Supplier<List<Candidate>> candidates,
             Function<VmSpec, CompletionStage<List<String>>> check,
-            Consumer<ServerInput> entity) {}
+            Consumer<ServerInput> sendToEntity) {}
 
-    private final Parts parts;
+    private final Dependencies dependencies;
     private final ActorRef<FailoverCheck.Message> failoverCheck;
 
     /** By the name of their sensor. */
-    private final Map<String, List<Component>> components = new HashMap<>();
+    private final Map<String, List<Component>> componentsBySensor = new HashMap<>();
 
-    private Optional<Incarnation> serving = Optional.empty();
+    private Optional<Incarnation> servingIncarnation = Optional.empty();
 
     /** What was told last of the server's parts, and how often in a row. */
-    private Optional<ServerInput> told = Optional.empty();
+    private Optional<ServerInput> lastReport = Optional.empty();
 
-    private long timesTold;
+    private long repeatCount;
 
-    public static Behavior<Message> create(Parts parts) {
-        return Behaviors.setup(context -> new ServerHealth(context, parts));
+    public static Behavior<Message> create(Dependencies dependencies) {
+        return Behaviors.setup(context -> new ServerHealth(context, dependencies));
     }
 
-    private ServerHealth(ActorContext<Message> context, Parts parts) {
+    private ServerHealth(ActorContext<Message> context, Dependencies dependencies) {
         super(context);
         context.setLoggerName(ServerHealth.class);
-        this.parts = parts;
+        this.dependencies = dependencies;
         var self = context.getSelf();
         this.failoverCheck =
                 context.spawn(
                         FailoverCheck.create(
-                                parts.candidates(),
-                                parts.check(),
-                                lacks -> self.tell(new Lacks(lacks))),
+                                dependencies.candidates(),
+                                dependencies.check(),
+                                problemsByVm -> self.tell(new PrerequisitesChecked(problemsByVm))),
                         "failover-check");
-        for (var sensor : parts.sensors()) {
+        for (var sensor : dependencies.sensors()) {
             context.spawn(
                     ComponentActor.create(
                             sensor,
-                            parts.coolDown(),
-                            seen -> self.tell(new Felt(sensor.name(), seen))),
+                            dependencies.coolDown(),
+                            components -> self.tell(new SensorReported(sensor.name(), components))),
                     "sensor-" + sensor.name());
         }
     }
@@ -108,18 +108,18 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
 
     private Behavior<Message> onMessage(Message message) {
         switch (message) {
-            case Serves(var incarnation) -> serving = incarnation;
-            case TellAgain() -> {
-                tellComponents();
-                serving.ifPresent(_ -> failoverCheck.tell(new FailoverCheck.Look()));
+            case IncarnationChanged(var incarnation) -> servingIncarnation = incarnation;
+            case Tick() -> {
+                reportComponents();
+                servingIncarnation.ifPresent(_ -> failoverCheck.tell(new FailoverCheck.Tick()));
             }
-            case Felt(var sensor, var seen) -> {
-                components.put(sensor, seen);
-                tellComponents();
+            case SensorReported(var sensor, var components) -> {
+                componentsBySensor.put(sensor, components);
+                reportComponents();
             }
-            case Lacks(var lacks) ->
-                    serving.ifPresent(
-                            held -> parts.entity().accept(new ServerInput.LacksTold(held, lacks)));
+            case PrerequisitesChecked(var problemsByVm) ->
+                    servingIncarnation.ifPresent(
+                            incarnation -> dependencies.sendToEntity().accept(new ServerInput.MissingPrerequisitesReported(incarnation, problemsByVm)));
         }
         return this;
     }
@@ -128,22 +128,22 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
      * After a start the parts are told together, unless one of them is sick: that does not wait for
      * a sensor that takes its time.
      */
-    private void tellComponents() {
-        var all =
-                components.values().stream()
+    private void reportComponents() {
+        var allComponents =
+                componentsBySensor.values().stream()
                         .flatMap(List::stream)
                         .sorted(
                                 Comparator.comparing(Component::kind)
                                         .thenComparing(Component::name))
                         .toList();
-        boolean isWhole = components.size() == parts.sensors().size();
-        boolean isSick = all.stream().anyMatch(Component::isSick);
-        if (serving.isPresent() && (isWhole || isSick)) {
-            var health = new ServerInput.ComponentsTold(serving.get(), all);
-            timesTold = told.filter(health::equals).isPresent() ? timesTold + 1 : 1;
-            told = Optional.of(health);
-            if (isSick || timesTold <= TOLD_FOR_SURE || timesTold % TOLD_FOR_SURE == 0) {
-                parts.entity().accept(health);
+        boolean allSensorsReported = componentsBySensor.size() == dependencies.sensors().size();
+        boolean anyUnhealthy = allComponents.stream().anyMatch(Component::isSick);
+        if (servingIncarnation.isPresent() && (allSensorsReported || anyUnhealthy)) {
+            var report = new ServerInput.ComponentsReported(servingIncarnation.get(), allComponents);
+            repeatCount = lastReport.filter(report::equals).isPresent() ? repeatCount + 1 : 1;
+            lastReport = Optional.of(report);
+            if (anyUnhealthy || repeatCount <= HEALTHY_REPORT_THROTTLE || repeatCount % HEALTHY_REPORT_THROTTLE == 0) {
+                dependencies.sendToEntity().accept(report);
             }
         }
     }

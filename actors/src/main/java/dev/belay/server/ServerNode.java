@@ -1,13 +1,14 @@
 package dev.belay.server;
 
-import dev.belay.cluster.LeaseKeeper;
-import dev.belay.decision.Turn;
+import dev.belay.model.WireName;
+import dev.belay.cluster.LeaseRenewer;
+import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.replica.ReplicaInput;
 import dev.belay.decision.server.IncarnationCommand;
 import dev.belay.decision.server.IncarnationInput;
-import dev.belay.decision.server.IncarnationLife;
+import dev.belay.decision.server.IncarnationStateMachine;
 import dev.belay.decision.server.IncarnationState;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
@@ -17,9 +18,9 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
-import dev.belay.replica.FloorFiles;
+import dev.belay.replica.EpochFloorStore;
 import dev.belay.replica.Hypervisor;
-import dev.belay.replica.HypervisorNews;
+import dev.belay.replica.ReplicaInputs;
 import dev.belay.replica.PairHeartbeats;
 import dev.belay.replica.ReplicaActor;
 import dev.belay.replica.ReplicaEvent;
@@ -48,7 +49,7 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
- * This machine as a server: asks {@link IncarnationLife} how to hold its incarnation, keeps its
+ * This machine as a server: asks {@link IncarnationStateMachine} how to hold its incarnation, keeps its
  * lease, and passes orders to its replicas. One per node with role server, at a well-known path.
  * After a crash of the process it adopts what runs; when the journal has fenced it, it kills
  * everything, says so and asks for the next incarnation.
@@ -57,151 +58,151 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     /** Child of the guardian, so that any node can address it without a registry. */
     public static final String ACTOR_NAME = "server";
 
-    private static final Duration ASK_AGAIN = Duration.ofSeconds(1);
+    private static final Duration TICK_INTERVAL = Duration.ofSeconds(1);
 
     public sealed interface Message {}
 
     /** From a VM's entity. */
-    public record Order(VmAction.Order order) implements Message {}
+    public record ForwardToReplica(@WireName("order") VmAction.ReplicaCommand command) implements Message {}
 
     /** From this server's entity. */
-    public record Welcome(ServerState.Server admitted) implements Message {}
+    public record Admitted(@WireName("admitted") ServerState.Server admission) implements Message {}
 
-    public record MustClean(Incarnation upTo, boolean fenced) implements Message {}
+    public record CleanUp(Incarnation upTo, boolean fenced) implements Message {}
 
     /** From this server's entity: it is not admitted as it is. */
-    public record Refused(String why) implements Message {}
+    public record AdmissionRefused(@WireName("why") String reason) implements Message {}
 
-    /** What people ask about this server. {@link ServerDesk} answers. */
-    public non-sealed interface Question extends Message {
-        void answer(ServerDesk.Facts facts);
+    /** What people ask about this server. {@link ServerQueryHandler} answers. */
+    public non-sealed interface Query extends Message {
+        void handle(ServerQueryHandler.QueryContext context);
     }
 
     /** From another server, for this one's {@link PairHeartbeats}. */
-    public non-sealed interface Mail extends Message {
+    public non-sealed interface HeartbeatEnvelope extends Message {
         PairHeartbeats.Message content();
     }
 
     /** Which place in the queue has each VM that waits to be started? From this node only. */
-    record AskPlaces(ActorRef<Places> replyTo) implements Message {}
+    record GetQueuePositions(ActorRef<QueuePositions> replyTo) implements Message {}
 
-    record Places(Map<VmName, Integer> byVm) {}
+    record QueuePositions(Map<VmName, Integer> byVm) {}
 
     /** The system is being shut down, and what could move has left. */
     public record Leave() implements Message {}
 
     /** Every guest has powered off, or could not be asked to. */
-    record AllShutDown() implements Message {}
+    record GuestsShutDown() implements Message {}
 
-    record AskAgain() implements Message {}
+    record Tick() implements Message {}
 
     /** A start has ended: the VM runs, or could not be started. */
-    record StartEnded(RunRight right) implements Message {}
+    record StartFinished(RunRight runRight) implements Message {}
 
-    record Adopted(List<ReplicaStatus> found, Optional<Throwable> failure) implements Message {}
+    record ReattachFinished(List<ReplicaStatus> statuses, Optional<Throwable> failure) implements Message {}
 
-    record Cleaned(Optional<Throwable> failure) implements Message {}
+    record CleanupFinished(Optional<Throwable> failure) implements Message {}
 
-    record Happened(ReplicaInput news) implements Message {}
+    record ReplicaEventReceived(ReplicaInput input) implements Message {}
 
     record LeaseRefused(Incarnation incarnation) implements Message {}
 
     /**
      * What the node is made of.
      *
-     * @param found what {@link dev.belay.replica.Replicas#adopt} found when the process came up
-     * @param join sends to this server's entity
-     * @param farewell tells the server's entity that this incarnation has ended, as the system
+     * @param initialReattach what {@link dev.belay.replica.Replicas#reattach} found when the process came up
+     * @param sendJoin sends to this server's entity
+     * @param sendSignOff tells the server's entity that this incarnation has ended, as the system
      *     shuts down
-     * @param entities sends to a VM's entity
-     * @param pairs makes the actor by which halves here and on other servers hear each other; it
+     * @param sendToVmEntity sends to a VM's entity
+     * @param heartbeatsFactory makes the actor by which halves here and on other servers hear each other; it
      *     tells of those that are lost
-     * @param health how the server's parts are
+     * @param healthBehavior how the server's parts are
      * @param memoryMiB for guests
-     * @param startsAtOnce how many guests start at a time
-     * @param terms of the leases that {@code lease} asks for
-     * @param leaving the system is being shut down already: this process takes no VMs
+     * @param maxConcurrentStarts how many guests start at a time
+     * @param leaseTerms of the leases that {@code leaseRenewer} asks for
+     * @param shuttingDown the system is being shut down already: this process takes no VMs
      */
-    public record Parts(
+    public record Dependencies(
             Hypervisor hypervisor,
-            CompletionStage<List<ReplicaStatus>> found,
-            LeaseKeeper lease,
-            IncarnationFile file,
-            FloorFiles floors,
+            CompletionStage<List<ReplicaStatus>> initialReattach,
+            LeaseRenewer leaseRenewer,
+            IncarnationFile incarnationFile,
+            EpochFloorStore epochFloorStore,
             String bootId,
             int memoryMiB,
-            int startsAtOnce,
-            LeaseTerms terms,
-            Consumer<ServerInput.Join> join,
-            Consumer<Incarnation> farewell,
-            BiConsumer<VmName, VmInput> entities,
-            Function<Consumer<ReplicaEvent>, Behavior<PairHeartbeats.Message>> pairs,
-            Behavior<ServerHealth.Message> health,
-            boolean leaving) {}
+            int maxConcurrentStarts,
+            LeaseTerms leaseTerms,
+            Consumer<ServerInput.Join> sendJoin,
+            Consumer<Incarnation> sendSignOff,
+            BiConsumer<VmName, VmInput> sendToVmEntity,
+            Function<Consumer<ReplicaEvent>, Behavior<PairHeartbeats.Message>> heartbeatsFactory,
+            Behavior<ServerHealth.Message> healthBehavior,
+            boolean shuttingDown) {}
 
-    private final Parts parts;
+    private final Dependencies dependencies;
     private final Supplier<Duration> clock;
-    private final Map<VmName, ActorRef<ReplicaInput>> replicas = new HashMap<>();
+    private final Map<VmName, ActorRef<ReplicaInput>> replicaActors = new HashMap<>();
 
     /** News of replicas that were not found yet. */
-    private final List<ReplicaInput> early = new ArrayList<>();
+    private final List<ReplicaInput> stashedInputs = new ArrayList<>();
 
     private final ActorRef<PairHeartbeats.Message> heartbeats;
 
-    private final ActorRef<ServerHealth.Message> health;
+    private final ActorRef<ServerHealth.Message> healthActor;
 
-    private final ActorRef<Question> desk;
+    private final ActorRef<Query> queryHandler;
 
-    private boolean looking = true;
+    private boolean reattaching = true;
 
     /** Guests that end from now on have not failed: their entities hear of their server's end. */
-    private volatile boolean leaving;
+    private volatile boolean shuttingDown;
 
-    private String refusal = "";
-    private StartQueue starts;
+    private String lastRefusal = "";
+    private StartQueue startQueue;
     private IncarnationState state;
 
-    public static Behavior<Message> create(Parts parts) {
-        return create(parts, () -> Duration.ofNanos(System.nanoTime()));
+    public static Behavior<Message> create(Dependencies dependencies) {
+        return create(dependencies, () -> Duration.ofNanos(System.nanoTime()));
     }
 
     /**
      * @param clock never jumps; how long VMs' starts take is counted on it
      */
-    static Behavior<Message> create(Parts parts, Supplier<Duration> clock) {
+    static Behavior<Message> create(Dependencies dependencies, Supplier<Duration> clock) {
         return Behaviors.setup(context ->
-                Behaviors.withTimers(timers -> new ServerNode(context, timers, parts, clock)));
+                Behaviors.withTimers(timers -> new ServerNode(context, timers, dependencies, clock)));
     }
 
     private ServerNode(
             ActorContext<Message> context,
             TimerScheduler<Message> timers,
-            Parts parts,
+            Dependencies dependencies,
             Supplier<Duration> clock) {
         super(context);
         this.clock = clock;
         context.setLoggerName(ServerNode.class);
-        this.parts = parts;
-        this.starts = StartQueue.of(parts.startsAtOnce());
-        var saved = parts.file().read();
+        this.dependencies = dependencies;
+        this.startQueue = StartQueue.of(dependencies.maxConcurrentStarts());
+        var savedEntry = dependencies.incarnationFile().read();
         this.state =
-                new IncarnationState.Adopting(
-                        saved.map(IncarnationFile.Saved::incarnation).orElse(Incarnation.NONE),
-                        saved.map(IncarnationFile.Saved::clean).orElse(false),
-                        saved.filter(s -> !s.bootId().equals(parts.bootId())).isPresent());
+                new IncarnationState.Reattaching(
+                        savedEntry.map(IncarnationFile.Entry::incarnation).orElse(Incarnation.NONE),
+                        savedEntry.map(IncarnationFile.Entry::cleanedUp).orElse(false),
+                        savedEntry.filter(entry -> !entry.bootId().equals(dependencies.bootId())).isPresent());
         var self = context.getSelf();
         Consumer<ReplicaEvent> listener =
-                event -> self.tell(new Happened(HypervisorNews.happened(event)));
-        parts.hypervisor().replicas().observe(listener);
-        parts.lease().onFenced(incarnation -> self.tell(new LeaseRefused(incarnation)));
-        this.heartbeats = context.spawn(parts.pairs().apply(listener), PairHeartbeats.ACTOR_NAME);
-        this.health = context.spawn(parts.health(), "health");
-        this.desk = context.spawn(ServerDesk.create(parts.hypervisor().look(), self), "desk");
-        if (parts.leaving()) {
+                event -> self.tell(new ReplicaEventReceived(ReplicaInputs.fromEvent(event)));
+        dependencies.hypervisor().replicas().setListener(listener);
+        dependencies.leaseRenewer().setFencedListener(incarnation -> self.tell(new LeaseRefused(incarnation)));
+        this.heartbeats = context.spawn(dependencies.heartbeatsFactory().apply(listener), PairHeartbeats.ACTOR_NAME);
+        this.healthActor = context.spawn(dependencies.healthBehavior(), "health");
+        this.queryHandler = context.spawn(ServerQueryHandler.create(dependencies.hypervisor().inspector(), self), "desk");
+        if (dependencies.shuttingDown()) {
             self.tell(new Leave());
         }
-        look(parts.found());
-        timers.startTimerWithFixedDelay(new AskAgain(), ASK_AGAIN);
+        pipeReattachResult(dependencies.initialReattach());
+        timers.startTimerWithFixedDelay(new Tick(), TICK_INTERVAL);
     }
 
     @Override
@@ -211,30 +212,30 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
 
     private Behavior<Message> onMessage(Message message) {
         switch (message) {
-            case Order(VmAction.StartReplica start) -> passOn(starts.asked(start, now()));
-            case Order(VmAction.StopReplica stop) -> {
-                passOn(starts.withdrawn(stop.right(), now()));
-                passOn(stop);
+            case ForwardToReplica(VmAction.StartReplica start) -> forward(startQueue.enqueue(start, now()));
+            case ForwardToReplica(VmAction.StopReplica stop) -> {
+                forward(startQueue.cancel(stop.runRight(), now()));
+                forward(stop);
             }
-            case Order(var order) -> passOn(order);
-            case StartEnded(var right) -> passOn(starts.over(right, now()));
-            case Question question -> desk.tell(question);
-            case Mail mail -> heartbeats.tell(mail.content());
-            case AskPlaces(var replyTo) -> replyTo.tell(new Places(starts.places()));
-            case Welcome(var admitted) -> welcome(admitted);
-            case MustClean(var upTo, var fenced) ->
-                    decide(new IncarnationInput.MustClean(upTo, fenced));
-            case Refused(var why) -> refused(why);
-            case AskAgain() -> {
+            case ForwardToReplica(var command) -> forward(command);
+            case StartFinished(var runRight) -> forward(startQueue.finish(runRight, now()));
+            case Query query -> queryHandler.tell(query);
+            case HeartbeatEnvelope envelope -> heartbeats.tell(envelope.content());
+            case GetQueuePositions(var replyTo) -> replyTo.tell(new QueuePositions(startQueue.positions()));
+            case Admitted(var admission) -> onAdmitted(admission);
+            case CleanUp(var upTo, var fenced) ->
+                    decide(new IncarnationInput.CleanUp(upTo, fenced));
+            case AdmissionRefused(var reason) -> onAdmissionRefused(reason);
+            case Tick() -> {
                 decide(new IncarnationInput.Tick());
-                passOn(starts.look(now()));
-                health.tell(new ServerHealth.TellAgain());
+                forward(startQueue.dispatch(now()));
+                healthActor.tell(new ServerHealth.Tick());
             }
             case Leave() -> decide(new IncarnationInput.Leave());
-            case AllShutDown() -> decide(new IncarnationInput.AllShutDown());
-            case Adopted adoption -> adopted(adoption);
-            case Cleaned(var failure) -> cleaned(failure);
-            case Happened(var news) -> happened(news);
+            case GuestsShutDown() -> decide(new IncarnationInput.GuestsShutDown());
+            case ReattachFinished result -> onReattachFinished(result);
+            case CleanupFinished(var failure) -> onCleanupFinished(failure);
+            case ReplicaEventReceived(var input) -> onReplicaEvent(input);
             case LeaseRefused(var incarnation) ->
                     decide(new IncarnationInput.LeaseRefused(incarnation));
         }
@@ -246,65 +247,65 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     }
 
     /** Hands over the start orders whose turn it is, as if each had just arrived. */
-    private void passOn(Turn<StartQueue, VmAction.StartReplica> turn) {
-        starts = turn.state();
-        turn.commands().forEach(this::passOn);
+    private void forward(Transition<StartQueue, VmAction.StartReplica> transition) {
+        startQueue = transition.state();
+        transition.commands().forEach(this::forward);
     }
 
-    private void passOn(VmAction.Order order) {
-        if (IncarnationLife.takes(state, order)) {
-            tell(new ReplicaInput.Ordered(order));
+    private void forward(VmAction.ReplicaCommand command) {
+        if (IncarnationStateMachine.acceptsCommand(state, command)) {
+            sendToReplica(new ReplicaInput.CommandReceived(command));
         }
     }
 
     /** Returns false if a command failed: the input is then as if it had not come. */
     private boolean decide(IncarnationInput input) {
-        var turn = IncarnationLife.decide(state, input);
+        var transition = IncarnationStateMachine.decide(state, input);
         try {
-            turn.commands().forEach(this::carryOut);
+            transition.commands().forEach(this::execute);
         } catch (RuntimeException e) {
             getContext().getLog().error("{} failed; retrying", input, e);
             return false;
         }
-        if (!turn.state().equals(state)) {
-            getContext().getLog().info("{} on {} -> {}", input, state, turn.state());
-            health.tell(new ServerHealth.Serves(serving(turn.state())));
+        if (!transition.state().equals(state)) {
+            getContext().getLog().info("{} on {} -> {}", input, state, transition.state());
+            healthActor.tell(new ServerHealth.IncarnationChanged(servingIncarnation(transition.state())));
         }
-        state = turn.state();
+        state = transition.state();
         return true;
     }
 
-    private static Optional<Incarnation> serving(IncarnationState state) {
-        return state instanceof IncarnationState.Serving(var held)
-                ? Optional.of(held)
+    private static Optional<Incarnation> servingIncarnation(IncarnationState state) {
+        return state instanceof IncarnationState.Serving(var incarnation)
+                ? Optional.of(incarnation)
                 : Optional.empty();
     }
 
-    private void carryOut(IncarnationCommand command) {
+    private void execute(IncarnationCommand command) {
         switch (command) {
-            case IncarnationCommand.Keep(var incarnation, var clean) ->
-                    parts.file()
-                            .write(new IncarnationFile.Saved(parts.bootId(), incarnation, clean));
-            case IncarnationCommand.HoldLease(var incarnation) -> parts.lease().hold(incarnation);
-            case IncarnationCommand.Join(var holding, var clean) ->
-                    parts.join()
+            case IncarnationCommand.Persist(var incarnation, var cleanedUp) ->
+                    dependencies.incarnationFile()
+                            .write(new IncarnationFile.Entry(dependencies.bootId(), incarnation, cleanedUp));
+            case IncarnationCommand.HoldLease(var incarnation) -> dependencies.leaseRenewer().setIncarnation(incarnation);
+            case IncarnationCommand.Join(var heldIncarnation, var cleanedUp) ->
+                    dependencies.sendJoin()
                             .accept(
                                     new ServerInput.Join(
-                                            parts.bootId(),
-                                            parts.memoryMiB(),
-                                            holding,
-                                            clean,
-                                            parts.terms(),
-                                            parts.hypervisor().look().qemu()));
-            case IncarnationCommand.Adopt() -> {
-                if (!looking) {
-                    look(parts.hypervisor().replicas().adopt());
+                                            dependencies.bootId(),
+                                            dependencies.memoryMiB(),
+                                            heldIncarnation,
+                                            cleanedUp,
+                                            dependencies.leaseTerms(),
+                                            dependencies.hypervisor().inspector().qemu()));
+            case IncarnationCommand.Reattach() -> {
+                if (!reattaching) {
+                    pipeReattachResult(dependencies.hypervisor().replicas().reattach());
                 }
             }
-            case IncarnationCommand.Clean clean -> clean(clean);
-            case IncarnationCommand.ShutDownAll() -> shutDownAll();
-            case IncarnationCommand.Farewell(var incarnation) ->
-                    parts.farewell().accept(incarnation);
+            case IncarnationCommand.KillAllReplicas cleanedUp -> cleanUp(cleanedUp);
+            case IncarnationCommand.ShutDownGuests() -> shutDownGuests();
+            case IncarnationCommand.SignOff(var incarnation) ->
+                    dependencies.sendSignOff().accept(incarnation);
         }
     }
 
@@ -312,125 +313,125 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
      * Asks all guests at the same time. A guest that does not power off in time is killed, and what
      * cannot be ended is left to the cleaning that follows.
      */
-    private void shutDownAll() {
-        leaving = true;
-        starts = StartQueue.of(parts.startsAtOnce());
-        var all =
-                parts.hypervisor().replicas().running().stream()
+    private void shutDownGuests() {
+        shuttingDown = true;
+        startQueue = StartQueue.of(dependencies.maxConcurrentStarts());
+        var stops =
+                dependencies.hypervisor().replicas().runningReplicas().stream()
                         .map(status ->
-                                parts.hypervisor()
+                                dependencies.hypervisor()
                                         .replicas()
                                         .stop(
-                                                status.right().vm(),
-                                                status.right().epoch(),
+                                                status.runRight().vm(),
+                                                status.runRight().epoch(),
                                                 StopMode.LEAVE)
                                         .toCompletableFuture())
                         .toArray(CompletableFuture[]::new);
-        getContext().pipeToSelf(CompletableFuture.allOf(all), (_, _) -> new AllShutDown());
+        getContext().pipeToSelf(CompletableFuture.allOf(stops), (_, _) -> new GuestsShutDown());
     }
 
     /**
      * A welcome that was on its way for long may be for an earlier boot, or for an earlier process
      * whose leases were shorter; and another machine may answer to this one's name.
      */
-    private void welcome(ServerState.Server admitted) {
-        if (admitted.admits(parts.bootId(), parts.terms())) {
-            decide(new IncarnationInput.Welcome(admitted.incarnation()));
+    private void onAdmitted(ServerState.Server admission) {
+        if (admission.admits(dependencies.bootId(), dependencies.leaseTerms())) {
+            decide(new IncarnationInput.Admitted(admission.incarnation()));
         } else {
             getContext()
                     .getLog()
-                    .info("ignoring admission as {}: meant for another process", admitted);
+                    .info("ignoring admission as {}: meant for another process", admission);
         }
     }
 
     /** This server asks to be admitted every second, so the same refusal is logged once. */
-    private void refused(String why) {
-        if (!why.equals(refusal)) {
-            refusal = why;
-            getContext().getLog().error("this server was not admitted: {}", why);
+    private void onAdmissionRefused(String reason) {
+        if (!reason.equals(lastRefusal)) {
+            lastRefusal = reason;
+            getContext().getLog().error("this server was not admitted: {}", reason);
         }
     }
 
-    private void look(CompletionStage<List<ReplicaStatus>> found) {
-        looking = true;
+    private void pipeReattachResult(CompletionStage<List<ReplicaStatus>> pendingStatuses) {
+        reattaching = true;
         getContext()
                 .pipeToSelf(
-                        found,
+                        pendingStatuses,
                         (statuses, failure) ->
-                                new Adopted(
+                                new ReattachFinished(
                                         statuses == null ? List.of() : statuses,
                                         Optional.ofNullable(failure)));
     }
 
-    private void adopted(Adopted adoption) {
-        looking = false;
-        if (adoption.failure().isPresent()) {
+    private void onReattachFinished(ReattachFinished result) {
+        reattaching = false;
+        if (result.failure().isPresent()) {
             getContext()
                     .getLog()
                     .error(
                             "could not scan for running VM instances; retrying",
-                            adoption.failure().get());
+                            result.failure().get());
             return;
         }
-        for (var status : adoption.found()) {
+        for (var status : result.statuses()) {
             getContext()
                     .getLog()
                     .info(
                             "found {} {}: {}",
-                            status.right(),
+                            status.runRight(),
                             status.running() ? "running" : "ended",
                             status.detail());
-            tell(HypervisorNews.found(status));
+            sendToReplica(ReplicaInputs.fromStatus(status));
         }
-        early.forEach(this::tell);
-        early.clear();
-        decide(new IncarnationInput.Adopted());
+        stashedInputs.forEach(this::sendToReplica);
+        stashedInputs.clear();
+        decide(new IncarnationInput.Reattached());
     }
 
-    private void happened(ReplicaInput news) {
-        if (state instanceof IncarnationState.Adopting) {
-            early.add(news);
+    private void onReplicaEvent(ReplicaInput input) {
+        if (state instanceof IncarnationState.Reattaching) {
+            stashedInputs.add(input);
         } else {
-            tell(news);
+            sendToReplica(input);
         }
     }
 
-    private void clean(IncarnationCommand.Clean order) {
+    private void cleanUp(IncarnationCommand.KillAllReplicas command) {
         getContext()
                 .getLog()
                 .warn(
                         "killing all instances from incarnation {} or earlier before rejoining",
-                        order.upTo());
-        replicas.values().forEach(getContext()::stop);
-        replicas.clear();
-        starts = StartQueue.of(parts.startsAtOnce());
-        heartbeats.tell(new PairHeartbeats.LetGoAll());
-        var all = parts.hypervisor().replicas();
-        var clean = all.clean();
+                        command.upTo());
+        replicaActors.values().forEach(getContext()::stop);
+        replicaActors.clear();
+        startQueue = StartQueue.of(dependencies.maxConcurrentStarts());
+        heartbeats.tell(new PairHeartbeats.StopMonitoringAll());
+        var hypervisorReplicas = dependencies.hypervisor().replicas();
+        var termination = hypervisorReplicas.killAll();
         getContext()
                 .pipeToSelf(
-                        order.stranger() ? clean.thenCompose(_ -> all.setDisksAside()) : clean,
-                        (_, failure) -> new Cleaned(Optional.ofNullable(failure)));
+                        command.isNewToCluster() ? termination.thenCompose(_ -> hypervisorReplicas.moveDisksAside()) : termination,
+                        (_, failure) -> new CleanupFinished(Optional.ofNullable(failure)));
     }
 
-    private void cleaned(Optional<Throwable> failure) {
-        failure.ifPresent(why ->
+    private void onCleanupFinished(Optional<Throwable> failure) {
+        failure.ifPresent(cause ->
                 getContext()
                         .getLog()
-                        .error("could not kill all instances on this server; retrying", why));
-        if (failure.isPresent() || !decide(new IncarnationInput.CleanDone())) {
-            decide(new IncarnationInput.CleanFailed());
+                        .error("could not kill all instances on this server; retrying", cause));
+        if (failure.isPresent() || !decide(new IncarnationInput.CleanupCompleted())) {
+            decide(new IncarnationInput.CleanupFailed());
         }
     }
 
-    private void tell(ReplicaInput input) {
-        replicas.computeIfAbsent(input.right().vm(), this::spawn).tell(input);
+    private void sendToReplica(ReplicaInput input) {
+        replicaActors.computeIfAbsent(input.runRight().vm(), this::spawnReplicaActor).tell(input);
     }
 
     /** If the floor cannot be read, nothing of the VM starts here; what runs is ended as ever. */
-    private Epoch floor(VmName vm) {
+    private Epoch readEpochFloor(VmName vm) {
         try {
-            return parts.floors().read(vm);
+            return dependencies.epochFloorStore().read(vm);
         } catch (UncheckedIOException e) {
             getContext()
                     .getLog()
@@ -440,36 +441,36 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     }
 
     /** The right whose start is over with this news. */
-    private static Optional<RunRight> endedStart(VmInput news) {
-        return switch (news) {
-            case VmInput.ReplicaStarted(var right, _, _) -> Optional.of(right);
-            case VmInput.ReplicaStartFailed failed -> Optional.of(failed.right());
-            case VmInput.ReplicaGone(var right, _, _) -> Optional.of(right);
+    private static Optional<RunRight> runRightIfStartFinished(VmInput input) {
+        return switch (input) {
+            case VmInput.ReplicaStarted(var runRight, _, _) -> Optional.of(runRight);
+            case VmInput.ReplicaStartFailed failed -> Optional.of(failed.runRight());
+            case VmInput.ReplicaGone(var runRight, _, _) -> Optional.of(runRight);
             default -> Optional.empty();
         };
     }
 
     /** Also when the guest ran in lockstep, whose QEMU stands then and does not end. */
-    private static boolean isEnd(VmInput news) {
-        return news instanceof VmInput.ReplicaGone || news instanceof VmInput.GuestSwitchedOff;
+    private static boolean isGuestExit(VmInput input) {
+        return input instanceof VmInput.ReplicaGone || input instanceof VmInput.LockstepGuestPoweredOff;
     }
 
-    private ActorRef<ReplicaInput> spawn(VmName vm) {
+    private ActorRef<ReplicaInput> spawnReplicaActor(VmName vm) {
         var self = getContext().getSelf();
         return getContext()
                 .spawn(
                         ReplicaActor.create(
                                 vm,
-                                floor(vm),
-                                parts.hypervisor().replicas(),
-                                parts.hypervisor().pairs(),
-                                parts.floors(),
+                                readEpochFloor(vm),
+                                dependencies.hypervisor().replicas(),
+                                dependencies.hypervisor().pairs(),
+                                dependencies.epochFloorStore(),
                                 heartbeats,
-                                parts.lease()::isLive,
-                                news -> {
-                                    endedStart(news).map(StartEnded::new).ifPresent(self::tell);
-                                    if (!leaving || !isEnd(news)) {
-                                        parts.entities().accept(vm, news);
+                                dependencies.leaseRenewer()::isValid,
+                                input -> {
+                                    runRightIfStartFinished(input).map(StartFinished::new).ifPresent(self::tell);
+                                    if (!shuttingDown || !isGuestExit(input)) {
+                                        dependencies.sendToVmEntity().accept(vm, input);
                                     }
                                 }),
                         "replica-" + vm + "-" + System.nanoTime(),

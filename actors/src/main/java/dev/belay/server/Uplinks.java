@@ -1,6 +1,6 @@
 package dev.belay.server;
 
-import dev.belay.decision.server.Detour;
+import dev.belay.decision.server.UplinkFailover;
 import dev.belay.decision.server.Uplink;
 import java.util.List;
 import java.util.Set;
@@ -15,29 +15,29 @@ public interface Uplinks {
     /** Every bridge here but Belay's own. */
     Set<String> bridges();
 
-    Uplink look(String bridge);
+    Uplink inspect(String bridge);
 
     /** Runs this, on any thread, whenever a look may see something new. One listener. */
-    void onNews(Runnable listener);
+    void setChangeListener(Runnable listener);
 
     /**
      * What an earlier process of this node left: those of its own guests, and those that it lent.
      */
-    CompletionStage<List<Detour>> left();
+    CompletionStage<List<UplinkFailover>> existingFailovers();
 
-    /** Makes ready what {@link #lead} needs; the guests go on as they are. */
-    CompletionStage<Void> prepare(Detour detour);
+    /** Makes ready what {@link #rerouteGuests} needs; the guests go on as they are. */
+    CompletionStage<Void> prepare(UplinkFailover failover);
 
     /**
      * Leads the guests on this server's bridge through the other one; also those that came since.
      */
-    CompletionStage<Void> lead(Detour detour);
+    CompletionStage<Void> rerouteGuests(UplinkFailover failover);
 
     /** Leads all guests back into this bridge of theirs. */
-    CompletionStage<Void> leadBack(String bridge);
+    CompletionStage<Void> restoreGuestRoute(String bridge);
 
     /** Lets the other server's guests into this one's bridge. */
-    CompletionStage<Void> lend(Detour detour);
+    CompletionStage<Void> lend(UplinkFailover failover);
 
-    CompletionStage<Void> endLoan(Detour detour);
+    CompletionStage<Void> endLoan(UplinkFailover failover);
 }

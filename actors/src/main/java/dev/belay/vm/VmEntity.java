@@ -1,19 +1,20 @@
 package dev.belay.vm;
 
+import dev.belay.model.WireName;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Failover;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.vm.life.Context;
-import dev.belay.decision.vm.life.VmLife;
-import dev.belay.decision.vm.life.VmPending;
+import dev.belay.decision.vm.life.VmDecisionContext;
+import dev.belay.decision.vm.life.VmStateMachine;
+import dev.belay.decision.vm.life.VmPendingActions;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmHistory;
+import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.words.Explanation;
-import dev.belay.entity.DecidingEntity;
+import dev.belay.decision.vm.words.VmExplanation;
+import dev.belay.entity.StateMachineEntity;
 import dev.belay.entity.Reply;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.VmName;
@@ -33,13 +34,13 @@ import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
 import org.apache.pekko.cluster.sharding.typed.javadsl.EntityTypeKey;
 import org.apache.pekko.persistence.typed.javadsl.Effect;
 
-/** Runs {@link VmLife} for one VM. One per VM in the cluster, on its arbiter. */
+/** Runs {@link VmStateMachine} for one VM. One per VM in the cluster, on its arbiter. */
 public final class VmEntity
-        extends DecidingEntity<VmEntity.Message, VmInput, VmEvent, VmState, VmAction> {
+        extends StateMachineEntity<VmEntity.Message, VmInput, VmEvent, VmState, VmAction> {
     public static final EntityTypeKey<Message> KEY = EntityTypeKey.create(Message.class, "vm");
 
     /** How often unanswered actions are repeated and the surroundings looked at. */
-    private static final Duration TICK = Duration.ofSeconds(1);
+    private static final Duration TICK_INTERVAL = Duration.ofSeconds(1);
 
     public sealed interface Message {}
 
@@ -48,43 +49,43 @@ public final class VmEntity
             implements Message {}
 
     /** The same, with who made it. */
-    public record Signed(Asked by, Request request) implements Message {}
+    public record AuditedRequest(@WireName("by") RequestAudited audit, Request request) implements Message {}
 
     /** News from a server or its entity; nobody waits. */
-    public record News(VmInput input) implements Message {}
+    public record DeliverInput(VmInput input) implements Message {}
 
-    public record Show(ActorRef<Shown> replyTo) implements Message {}
+    public record GetState(ActorRef<CurrentState> replyTo) implements Message {}
 
     /** Has the entity begin, if it does not live. The message itself asks for nothing. */
-    public record Awake() implements Message {}
+    public record Activate() implements Message {}
 
     /** An input that the entity sends to itself when a time is over. */
-    record Wake(VmInput input) implements Message {}
+    record TimerFired(VmInput input) implements Message {}
 
-    public record Shown(VmState state) {}
+    public record CurrentState(VmState state) {}
 
     /**
      * A user who waits for the outcome of a switchover. Nothing is stored of it before it is
      * decided: when this instance ends, the user hears nothing, and has to look.
      */
-    private record WaitingUser(VmState.Lockstep pair, ActorRef<Reply<VmState>> replyTo) {
-        boolean isOver(VmState state) {
-            return !(state instanceof VmState.Lockstep now
-                    && now.primary().equals(pair.primary())
-                    && now.secondary().equals(pair.secondary()));
+    private record PendingSwitchover(VmState.Lockstep pair, ActorRef<Reply<VmState>> replyTo) {
+        boolean isDecided(VmState state) {
+            return !(state instanceof VmState.Lockstep lockstep
+                    && lockstep.primary().equals(pair.primary())
+                    && lockstep.secondary().equals(pair.secondary()));
         }
 
         Reply<VmState> outcome(VmState state) {
             return state instanceof VmState.GoingSolo solo && solo.winner().equals(pair.secondary())
                     ? new Reply.Done<>(state)
-                    : stays("the two servers are no longer in lockstep");
+                    : refusal("the two servers are no longer in lockstep");
         }
 
-        Reply<VmState> stays(String why) {
+        Reply<VmState> refusal(String reason) {
             return new Reply.Refused<>(
                     Decision.Reason.CONFLICT,
                     "VM '%s' was not switched over to server %s: %s"
-                            .formatted(pair.secondary().vm(), pair.secondary().server(), why));
+                            .formatted(pair.secondary().vm(), pair.secondary().server(), reason));
         }
     }
 
@@ -94,84 +95,84 @@ public final class VmEntity
      */
     public static Behavior<Message> create(
             VmName name,
-            VmSurroundings surroundings,
+            VmEntityEnvironment environment,
             ActorRef<ClusterSharding.ShardCommand> shard) {
-        return supervised(shell -> new VmEntity(shell, name, surroundings, shard));
+        return supervised(entityContext -> new VmEntity(entityContext, name, environment, shard));
     }
 
     private final ActorContext<Message> context;
     private final TimerScheduler<Message> timers;
     private final VmName name;
-    private final VmSurroundings surroundings;
+    private final VmEntityEnvironment environment;
     private final ActorRef<ClusterSharding.ShardCommand> shard;
-    private final List<WaitingUser> asked = new ArrayList<>();
+    private final List<PendingSwitchover> pendingSwitchovers = new ArrayList<>();
 
     /**
      * Who asked for the switchover that comes next: nothing is stored until the other half has it.
      */
-    private Optional<Asked> switcher = Optional.empty();
+    private Optional<RequestAudited> switchoverAudit = Optional.empty();
 
-    private List<Failover.Step> measured = List.of();
+    private List<Failover.Step> failoverSteps = List.of();
 
     /** Whether anything but a tick has come since the last tick. */
-    private boolean heard = true;
+    private boolean receivedMessageSinceLastTick = true;
 
     /**
      * State and view in which the last tick found nothing to do. While both are the same, the next
      * one is skipped.
      */
-    private Optional<Seen> idleSince = Optional.empty();
+    private Optional<TickInputs> lastNoOpTick = Optional.empty();
 
     /**
      * State and view are compared by identity, as they stay the same objects for as long as nothing
      * changes.
      */
-    private record Seen(VmState state, ClusterView view) {
-        boolean isStill(VmState now, ClusterView around) {
-            return state == now && view == around;
+    private record TickInputs(VmState state, ClusterView view) {
+        boolean isUnchanged(VmState currentState, ClusterView currentView) {
+            return state == currentState && view == currentView;
         }
     }
 
     private VmEntity(
-            Shell<Message> shell,
+            EntityContext<Message> entityContext,
             VmName name,
-            VmSurroundings surroundings,
+            VmEntityEnvironment environment,
             ActorRef<ClusterSharding.ShardCommand> shard) {
-        super(shell, "vm", name.value());
-        this.context = shell.context();
-        this.timers = shell.timers();
+        super(entityContext, "vm", name.value());
+        this.context = entityContext.context();
+        this.timers = entityContext.timers();
         this.name = name;
-        this.surroundings = surroundings;
+        this.environment = environment;
         this.shard = shard;
     }
 
     @Override
     public VmState emptyState() {
-        return VmHistory.NEW;
+        return VmEventHandler.INITIAL_STATE;
     }
 
     @Override
     protected VmState apply(VmState state, VmEvent event) {
-        return VmHistory.apply(state, event);
+        return VmEventHandler.apply(state, event);
     }
 
     @Override
-    protected List<VmAction> pending(VmState state) {
-        return VmPending.pending(state, surroundings::view);
+    protected List<VmAction> pendingActions(VmState state) {
+        return VmPendingActions.pendingActions(state, environment::view);
     }
 
     @Override
     protected Decision<VmEvent, VmAction> decide(VmState state, VmInput input) {
-        var view = surroundings.view();
-        var now = new Context(Instant.now(), surroundings.self().value(), view, measured);
-        var decision = VmLife.decide(state, now, input);
+        var view = environment.view();
+        var decisionContext = new VmDecisionContext(Instant.now(), environment.self().value(), view, failoverSteps);
+        var decision = VmStateMachine.decide(state, decisionContext, input);
         if (input instanceof VmInput.Tick) {
-            idleSince = isNothing(decision) ? Optional.of(new Seen(state, view)) : Optional.empty();
+            lastNoOpTick = isNoOp(decision) ? Optional.of(new TickInputs(state, view)) : Optional.empty();
         }
         return decision;
     }
 
-    private static boolean isNothing(Decision<VmEvent, VmAction> decision) {
+    private static boolean isNoOp(Decision<VmEvent, VmAction> decision) {
         return !(decision instanceof Decision.Accepted<VmEvent, VmAction>(var events, var actions))
                 || (events.isEmpty() && actions.isEmpty());
     }
@@ -180,146 +181,146 @@ public final class VmEntity
      * Notes when the order that ends a failover was sent. The report has it once the answer came.
      */
     @Override
-    protected void sent(List<VmAction> actions, Duration took) {
+    protected void onDispatched(List<VmAction> actions, Duration elapsed) {
         for (var action : actions) {
-            if (action instanceof VmAction.Order order
-                    && (order instanceof VmAction.GoSolo
-                            || order instanceof VmAction.StartReplica)) {
-                measured =
+            if (action instanceof VmAction.ReplicaCommand command
+                    && (command instanceof VmAction.GoSolo
+                            || command instanceof VmAction.StartReplica)) {
+                failoverSteps =
                         List.of(
                                 new Failover.Step(
                                         Instant.now(),
-                                        surroundings.self().value(),
+                                        environment.self().value(),
                                         "committed the decision and notified "
-                                                + order.right().server(),
-                                        Math.round(took.toNanos() / 1e6)));
+                                                + command.runRight().server(),
+                                        Math.round(elapsed.toNanos() / 1e6)));
             }
         }
     }
 
     @Override
-    protected void recovered(VmState state) {
-        surroundings.decides(name, true);
-        timers.startTimerWithFixedDelay(new Wake(new VmInput.Tick()), TICK);
+    protected void onRecovered(VmState state) {
+        environment.setCoordinator(name, true);
+        timers.startTimerWithFixedDelay(new TimerFired(new VmInput.Tick()), TICK_INTERVAL);
     }
 
     @Override
-    protected void stopping() {
-        surroundings.decides(name, false);
+    protected void onStop() {
+        environment.setCoordinator(name, false);
     }
 
     @Override
     protected Effect<Object, VmState> onMessage(VmState state, Message message) {
-        if (message instanceof Wake(VmInput.Tick tick)) {
-            return tick(state, tick);
+        if (message instanceof TimerFired(VmInput.Tick tick)) {
+            return onTick(state, tick);
         }
-        heard = true;
+        receivedMessageSinceLastTick = true;
         return switch (message) {
             case Request(VmInput.Switchover input, var replyTo)
                     when state instanceof VmState.Lockstep pair ->
-                    run(
+                    process(
                             state,
                             input,
-                            answer -> {
-                                if (answer instanceof Reply.Done<VmState>(var after)) {
-                                    asked.add(new WaitingUser(pair, replyTo));
-                                    stored(after);
+                            reply -> {
+                                if (reply instanceof Reply.Done<VmState>(var newState)) {
+                                    pendingSwitchovers.add(new PendingSwitchover(pair, replyTo));
+                                    onPersisted(newState);
                                 } else {
-                                    replyTo.tell(answer);
+                                    replyTo.tell(reply);
                                 }
                             });
-            case Request(var input, var replyTo) -> run(state, input, replyTo::tell);
-            case Signed(var by, var request) -> {
+            case Request(var input, var replyTo) -> process(state, input, replyTo::tell);
+            case AuditedRequest(var audit, var request) -> {
                 if (request.input() instanceof VmInput.Switchover) {
-                    switcher = Optional.of(by);
+                    switchoverAudit = Optional.of(audit);
                 }
-                yield onBehalfOf(Optional.of(by), () -> onMessage(state, request));
+                yield onBehalfOf(Optional.of(audit), () -> onMessage(state, request));
             }
-            case News(VmInput.HandOver input) -> handOver(state, input);
-            case Wake(VmInput.HandOver input) -> handOver(state, input);
-            case News(var input) -> run(state, input);
-            case Wake(var input) -> run(state, input);
-            case Awake() -> Effect().none();
-            case Show(var replyTo) -> Effect().none().thenRun(() -> replyTo.tell(new Shown(state)));
+            case DeliverInput(VmInput.HandOver input) -> onHandOver(state, input);
+            case TimerFired(VmInput.HandOver input) -> onHandOver(state, input);
+            case DeliverInput(var input) -> process(state, input);
+            case TimerFired(var input) -> process(state, input);
+            case Activate() -> Effect().none();
+            case GetState(var replyTo) -> Effect().none().thenRun(() -> replyTo.tell(new CurrentState(state)));
         };
     }
 
     /** Repeats what was not answered, and looks around if something there has changed. */
-    private Effect<Object, VmState> tick(VmState state, VmInput.Tick tick) {
-        replayIfBehind(surroundings.newest(persistenceId().id()));
-        boolean isIdle = !heard;
-        heard = false;
-        if (VmPending.isAtRest(state)) {
-            if (isIdle) {
+    private Effect<Object, VmState> onTick(VmState state, VmInput.Tick tick) {
+        replayIfBehind(environment.lastSequenceNr(persistenceId().id()));
+        boolean receivedNoMessages = !receivedMessageSinceLastTick;
+        receivedMessageSinceLastTick = false;
+        if (VmPendingActions.isIdle(state)) {
+            if (receivedNoMessages) {
                 shard.tell(new ClusterSharding.Passivate<>(context.getSelf()));
             }
             return Effect().none();
         }
-        carryOutPending(state);
-        return idleSince.filter(seen -> seen.isStill(state, surroundings.view())).isPresent()
+        dispatchPending(state);
+        return lastNoOpTick.filter(inputs -> inputs.isUnchanged(state, environment.view())).isPresent()
                 ? Effect().none()
-                : run(state, tick);
+                : process(state, tick);
     }
 
     /** Users who still wait after this input are told that there was no switchover. */
-    private Effect<Object, VmState> handOver(VmState state, VmInput.HandOver input) {
-        var by = switcher.filter(_ -> input.asked());
-        if (input.asked()) {
-            switcher = Optional.empty();
+    private Effect<Object, VmState> onHandOver(VmState state, VmInput.HandOver input) {
+        var audit = switchoverAudit.filter(_ -> input.userRequested());
+        if (input.userRequested()) {
+            switchoverAudit = Optional.empty();
         }
         return onBehalfOf(
-                by,
+                audit,
                 () ->
-                        run(
+                        process(
                                 state,
                                 input,
                                 _ ->
-                                        answer(
-                                                one ->
-                                                        input.asked()
-                                                                && one.pair()
+                                        completeSwitchovers(
+                                                switchover ->
+                                                        input.userRequested()
+                                                                && switchover.pair()
                                                                         .primary()
                                                                         .equals(input.primary()),
-                                                one ->
-                                                        one.stays(
+                                                switchover ->
+                                                        switchover.refusal(
                                                                 "that server is no longer reachable"))));
     }
 
     @Override
-    protected void stored(VmState state) {
-        answer(one -> one.isOver(state), one -> one.outcome(state));
+    protected void onPersisted(VmState state) {
+        completeSwitchovers(switchover -> switchover.isDecided(state), switchover -> switchover.outcome(state));
     }
 
-    private void answer(Predicate<WaitingUser> whom, Function<WaitingUser, Reply<VmState>> reply) {
-        asked.removeIf(one -> {
-            var isMeant = whom.test(one);
-            if (isMeant) {
-                one.replyTo().tell(reply.apply(one));
+    private void completeSwitchovers(Predicate<PendingSwitchover> filter, Function<PendingSwitchover, Reply<VmState>> replyFactory) {
+        pendingSwitchovers.removeIf(switchover -> {
+            var matches = filter.test(switchover);
+            if (matches) {
+                switchover.replyTo().tell(replyFactory.apply(switchover));
             }
-            return isMeant;
+            return matches;
         });
     }
 
     @Override
-    protected void carryOut(VmAction action) {
+    protected void dispatch(VmAction action) {
         switch (action) {
-            case VmAction.WakeAfter(var pause, var epoch) ->
-                    once(action, pause, new Wake(new VmInput.BackOffOver(epoch)));
-            case VmAction.OutliveAfter(var partner) ->
-                    once(
+            case VmAction.ScheduleBackOffEnd(var delay, var epoch) ->
+                    scheduleOnce(action, delay, new TimerFired(new VmInput.BackOffElapsed(epoch)));
+            case VmAction.ScheduleVouchExpiry(var peer) ->
+                    scheduleOnce(
                             action,
-                            LeaseTerms.outliveWait(surroundings.longestLeaseWait()),
-                            new Wake(new VmInput.Outlived(partner)));
-            case VmAction.SettleAfter(var run, var epoch) ->
-                    once(action, run, new Wake(new VmInput.Settled(epoch)));
-            case VmAction.OverdueAfter(var limit, var secondary) ->
-                    once(action, limit, new Wake(new VmInput.RaiseOverdue(secondary)));
-            case VmAction.HandOverAfter(var limit, var primary, var secondary, var asked) ->
-                    once(action, limit, new Wake(new VmInput.HandOver(primary, secondary, asked)));
-            case VmAction.InsistAfter(var patience, var epoch) ->
-                    once(action, patience, new Wake(new VmInput.Insist(epoch)));
-            case VmAction.Reserve _, VmAction.Release _, VmAction.AskStanding _, VmAction.Order _ ->
-                    surroundings.carryOut(name, action);
+                            LeaseTerms.vouchExpiryWait(environment.longestLeaseWait()),
+                            new TimerFired(new VmInput.PeerVouchExpired(peer)));
+            case VmAction.ScheduleStabilized(var delay, var epoch) ->
+                    scheduleOnce(action, delay, new TimerFired(new VmInput.Stabilized(epoch)));
+            case VmAction.ScheduleSyncTimeout(var timeout, var secondary) ->
+                    scheduleOnce(action, timeout, new TimerFired(new VmInput.SyncTimedOut(secondary)));
+            case VmAction.ScheduleHandOver(var timeout, var primary, var secondary, var userRequested) ->
+                    scheduleOnce(action, timeout, new TimerFired(new VmInput.HandOver(primary, secondary, userRequested)));
+            case VmAction.SchedulePriorityTimeout(var timeout, var epoch) ->
+                    scheduleOnce(action, timeout, new TimerFired(new VmInput.PriorityWaitElapsed(epoch)));
+            case VmAction.Reserve _, VmAction.Release _, VmAction.CheckIncarnation _, VmAction.ReplicaCommand _ ->
+                    environment.dispatch(name, action);
         }
     }
 
@@ -330,12 +331,12 @@ public final class VmEntity
 
     /** Leaves out specs and reports, which are long. */
     @Override
-    protected String brief(Object value) {
+    protected String summarize(Object value) {
         return switch (value) {
-            case VmState state -> Explanation.name(state);
+            case VmState state -> VmExplanation.name(state);
             case VmInput.Create _,
                     VmInput.CreateWithDisks _,
-                    VmInput.Change _,
+                    VmInput.ChangeSpec _,
                     VmEvent.VmCreated _,
                     VmEvent.SpecChanged _,
                     VmEvent.FailoverAdvanced _,

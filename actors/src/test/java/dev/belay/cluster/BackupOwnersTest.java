@@ -2,14 +2,14 @@ package dev.belay.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.Past;
-import dev.belay.decision.Remains;
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.model.Adopted;
+import dev.belay.model.AdoptedDomain;
 import dev.belay.model.BackupOptions;
-import dev.belay.model.Desired;
+import dev.belay.model.DesiredState;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
@@ -24,7 +24,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class BackupOwnersTest {
-    private static final Instant AT = Instant.EPOCH;
+    private static final Instant EVENT_TIME = Instant.EPOCH;
     private static final VmName WEB = new VmName("web");
     private static final DiskSpec ROOT =
             new DiskSpec("root", DiskKind.MIRRORED, Optional.empty(), "raw", 64);
@@ -34,75 +34,75 @@ class BackupOwnersTest {
     private final BackupOwners owners = history.owners();
     private long offset;
 
-    private void create(VmSpec spec) {
+    private void createVm(VmSpec spec) {
         history.apply(
                 new JournalFeed.Entry(
                         ++offset,
                         "vm|web",
                         offset,
-                        new VmEvent.VmCreated(AT, spec, Desired.STOPPED)));
+                        new VmEvent.VmCreated(EVENT_TIME, spec, DesiredState.STOPPED)));
     }
 
     private void backUpAndDelete(VmSpec spec) {
-        create(spec);
+        createVm(spec);
         owners.apply(
                 new BackupPlanEvent.BackupsPlanned(
-                        AT, WEB, Optional.of(new BackupPlan.Daily("/b", 1, 3, 0, "UTC"))));
+                        EVENT_TIME, WEB, Optional.of(new BackupPlan.DailySchedule("/b", 1, 3, 0, "UTC"))));
         owners.apply(
                 new BackupPlanEvent.BackupStored(
-                        AT,
+                        EVENT_TIME,
                         WEB,
                         new StoredBackup(new ServerName("alpha"), "/b/web-1", "/", "", List.of())));
-        owners.apply(spec, new VmEvent.VmDeleted(AT, new Epoch(2)));
+        owners.apply(spec, new VmEvent.VmDeleted(EVENT_TIME, new Epoch(2)));
     }
 
-    private void assertContinued() {
-        assertThat(owners.all()).containsExactly(owners.of(WEB).orElseThrow());
-        assertThat(owners.all().getFirst().deleted()).isEmpty();
+    private void assertOwnershipKept() {
+        assertThat(owners.ownersWithBackups()).containsExactly(owners.findByName(WEB).orElseThrow());
+        assertThat(owners.ownersWithBackups().getFirst().deletedAt()).isEmpty();
         assertThat(owners.hasInheritedSchedule(WEB)).isFalse();
     }
 
     @Test
-    void aNamesakeThatAttachesOneOldDiskNeitherOwnsNorPrunesTheBackups() {
+    void newVmDoesNotOwnOldBackupsJustByReusingNameAndOneDisk() {
         backUpAndDelete(SPEC);
-        var old =
+        var oldDisk =
                 new DiskSpec(
                         "data", DiskKind.MIRRORED, Optional.of("/b/web-1/data.qcow2"), "qcow2", 64);
-        var namesake = SPEC.withDisks(List.of(ROOT, old));
-        create(namesake);
+        var sameNameVm = SPEC.withDisks(List.of(ROOT, oldDisk));
+        createVm(sameNameVm);
 
-        assertThat(owners.of(WEB).orElseThrow().backups()).isEmpty();
-        assertThat(owners.all().getFirst().deleted()).isPresent();
+        assertThat(owners.findByName(WEB).orElseThrow().backups()).isEmpty();
+        assertThat(owners.ownersWithBackups().getFirst().deletedAt()).isPresent();
         assertThat(owners.hasInheritedSchedule(WEB)).isTrue();
-        assertThat(history.of(namesake, "/b/web-2", BackupOptions.DAILY).orElseThrow().images())
+        assertThat(history.contextFor(sameNameVm, "/b/web-2", BackupOptions.DAILY).orElseThrow().images())
                 .isEmpty();
     }
 
     @Test
-    void aRestoredVmKeepsItsBackups() {
+    void restoredVmKeepsBackups() {
         backUpAndDelete(SPEC);
-        create(SPEC.withDisks(List.of(ROOT.withPath("/b/web-1/root.qcow2"))));
+        createVm(SPEC.withDisks(List.of(ROOT.withPath("/b/web-1/root.qcow2"))));
 
-        assertContinued();
+        assertOwnershipKept();
     }
 
     @Test
-    void aVmThatReusesTheDisksKeepsItsBackups() {
+    void vmThatInheritsDisksKeepsBackups() {
         backUpAndDelete(SPEC);
-        create(SPEC);
-        var disks = new Remains(List.of(ROOT), Set.of(), Past.RAN.own(new Epoch(2)), false);
-        owners.apply(SPEC, new VmEvent.DisksInherited(AT, disks, Optional.empty()));
+        createVm(SPEC);
+        var disks = new OrphanedDisks(List.of(ROOT), Set.of(), DiskHistory.HAS_RUN.ownedEpochs(new Epoch(2)), false);
+        owners.apply(SPEC, new VmEvent.DisksInherited(EVENT_TIME, disks, Optional.empty()));
 
-        assertContinued();
+        assertOwnershipKept();
     }
 
     @Test
-    void aDomainThatIsAdoptedAgainKeepsItsBackups() {
+    void libvirtDomainKeepsBackupsWhenAdoptedAgain() {
         var adopted =
-                SPEC.withAdopted(Optional.of(new Adopted(Adopted.Driver.QEMU, "web", "id", "", 0)));
+                SPEC.withAdopted(Optional.of(new AdoptedDomain(AdoptedDomain.Driver.QEMU, "web", "id", "", 0)));
         backUpAndDelete(adopted);
-        create(adopted);
+        createVm(adopted);
 
-        assertContinued();
+        assertOwnershipKept();
     }
 }

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.decision.cluster.ClusterEvent;
-import dev.belay.decision.cluster.Disarming;
+import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.model.Desired;
+import dev.belay.model.DesiredState;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
@@ -20,30 +20,30 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 
 class ClusterModelTest {
-    private static final Duration LENGTH = Duration.ofMinutes(5);
+    private static final Duration DISARM_DURATION = Duration.ofMinutes(5);
 
     /** A journal that is a list. */
-    private static final class ListFeed implements JournalFeed {
+    private static final class InMemoryFeed implements JournalFeed {
         private final List<Entry> entries = new CopyOnWriteArrayList<>();
         private volatile Runnable listener = () -> {};
 
         /** The number of events that are told at once, whatever was asked for. */
-        private volatile int most = Integer.MAX_VALUE;
+        private volatile int maxPageSize = Integer.MAX_VALUE;
 
         void append(Object event) {
             append("cluster|cluster", event);
         }
 
         void append(String id, Object event) {
-            long next = entries.size() + 1L;
-            entries.add(new Entry(next, id, next, event));
+            long offset = entries.size() + 1L;
+            entries.add(new Entry(offset, id, offset, event));
             listener.run();
         }
 
         @Override
         public CompletionStage<List<Entry>> read(long from, int max) {
             return CompletableFuture.completedFuture(
-                    entries.stream().filter(entry -> entry.offset() >= from).limit(most).toList());
+                    entries.stream().filter(entry -> entry.offset() >= from).limit(maxPageSize).toList());
         }
 
         @Override
@@ -52,41 +52,41 @@ class ClusterModelTest {
         }
 
         @Override
-        public Runnable onAppend(Runnable added) {
-            listener = added;
+        public Runnable onAppend(Runnable newListener) {
+            listener = newListener;
             return () -> {};
         }
     }
 
     /** The clock of the node that decided is two days ahead. */
-    private static ClusterEvent disarmed(long number) {
+    private static ClusterEvent disarmedEvent(long disarmNumber) {
         var at = Instant.now().plus(Duration.ofDays(2));
         return new ClusterEvent.ClusterDisarmed(
-                at, number, new Disarming(at, LENGTH, "ada", "new switch"));
+                at, disarmNumber, new DisarmPeriod(at, DISARM_DURATION, "ada", "new switch"));
     }
 
     private static VmSpec spec(VmName name) {
         return VmSpec.of(name, 256).withPriority(0);
     }
 
-    private static VmEvent created(VmName name, Desired desired) {
+    private static VmEvent createdEvent(VmName name, DesiredState desired) {
         return new VmEvent.VmCreated(Instant.now(), spec(name), desired);
     }
 
     @Test
-    void whoLooksAgainAndAgainSeesOnlyWhatWaitsOrRuns() {
-        var feed = new ListFeed();
+    void activeVmsExcludesStoppedVms() {
+        var feed = new InMemoryFeed();
         var web = new VmName("web");
-        var old = new VmName("old");
-        feed.append("vm|web", created(web, Desired.RUNNING));
-        feed.append("vm|old", created(old, Desired.STOPPED));
+        var stoppedVm = new VmName("old");
+        feed.append("vm|web", createdEvent(web, DesiredState.RUNNING));
+        feed.append("vm|old", createdEvent(stoppedVm, DesiredState.STOPPED));
         try (var model = new ClusterModel(feed, new DisarmCountdown())) {
             model.start();
-            await().atMost(Duration.ofSeconds(60)).until(() -> model.newest("vm|old") == 2);
+            await().atMost(Duration.ofSeconds(60)).until(() -> model.lastSequenceNr("vm|old") == 2);
 
             await().atMost(Duration.ofSeconds(60))
-                    .until(() -> model.vms().keySet().equals(Set.of(web, old)));
-            assertThat(model.active()).containsOnlyKeys(web);
+                    .until(() -> model.vms().keySet().equals(Set.of(web, stoppedVm)));
+            assertThat(model.activeVms()).containsOnlyKeys(web);
             assertThat(model.view().claims())
                     .singleElement()
                     .satisfies(claim -> assertThat(claim.vm()).isEqualTo(web));
@@ -95,11 +95,11 @@ class ClusterModelTest {
 
     /** As with large events, of which fewer are sent at once. */
     @Test
-    void aShortPageIsNotTakenForTheEndOfTheJournal() {
-        var feed = new ListFeed();
-        feed.most = 1;
+    void keepsReadingAfterShortPage() {
+        var feed = new InMemoryFeed();
+        feed.maxPageSize = 1;
         for (int vm = 1; vm <= 5; vm++) {
-            feed.append("vm|vm-" + vm, created(new VmName("vm-" + vm), Desired.STOPPED));
+            feed.append("vm|vm-" + vm, createdEvent(new VmName("vm-" + vm), DesiredState.STOPPED));
         }
         try (var model = new ClusterModel(feed, new DisarmCountdown())) {
             assertThat(model.hasRead(1)).isFalse();
@@ -113,40 +113,40 @@ class ClusterModelTest {
     }
 
     @Test
-    void theViewIsTheSameOneUntilSomethingInItChanges() {
-        var feed = new ListFeed();
+    void reusesViewInstanceUntilContentChanges() {
+        var feed = new InMemoryFeed();
         try (var model = new ClusterModel(feed, new DisarmCountdown())) {
             model.start();
             var before = model.view();
-            var old = new VmName("old");
-            feed.append("vm|old", created(old, Desired.STOPPED));
-            await().atMost(Duration.ofSeconds(60)).until(() -> model.vms().containsKey(old));
+            var stoppedVm = new VmName("old");
+            feed.append("vm|old", createdEvent(stoppedVm, DesiredState.STOPPED));
+            await().atMost(Duration.ofSeconds(60)).until(() -> model.vms().containsKey(stoppedVm));
             assertThat(model.view()).isSameAs(before);
 
-            feed.append("vm|web", created(new VmName("web"), Desired.RUNNING));
+            feed.append("vm|web", createdEvent(new VmName("web"), DesiredState.RUNNING));
 
             await().atMost(Duration.ofSeconds(60)).until(() -> model.view() != before);
         }
     }
 
     @Test
-    void aDisarmingIsCountedFromWhenItIsHeardOfAndNotFromItsHistory() {
-        var feed = new ListFeed();
-        var disarm = new DisarmCountdown();
-        feed.append(disarmed(1));
-        try (var model = new ClusterModel(feed, disarm)) {
+    void disarmCountdownStartsOnLiveEventButNotOnReplay() {
+        var feed = new InMemoryFeed();
+        var countdown = new DisarmCountdown();
+        feed.append(disarmedEvent(1));
+        try (var model = new ClusterModel(feed, countdown)) {
             model.start();
             await().atMost(Duration.ofSeconds(60))
-                    .until(() -> model.newest("cluster|cluster") == 1);
-            await().atMost(Duration.ofSeconds(60)).until(() -> model.cluster().number() == 1);
-            assertThat(disarm.left(1)).isEmpty();
+                    .until(() -> model.lastSequenceNr("cluster|cluster") == 1);
+            await().atMost(Duration.ofSeconds(60)).until(() -> model.cluster().disarmCount() == 1);
+            assertThat(countdown.remainingTime(1)).isEmpty();
 
             var alpha = Set.of(new ServerName("alpha"));
-            model.reachable(alpha, alpha);
-            feed.append(disarmed(2));
+            model.updateReachability(alpha, alpha);
+            feed.append(disarmedEvent(2));
 
-            await().atMost(Duration.ofSeconds(60)).until(() -> disarm.left(2).isPresent());
-            assertThat(disarm.left(2).orElseThrow()).isBetween(LENGTH.minusMinutes(1), LENGTH);
+            await().atMost(Duration.ofSeconds(60)).until(() -> countdown.remainingTime(2).isPresent());
+            assertThat(countdown.remainingTime(2).orElseThrow()).isBetween(DISARM_DURATION.minusMinutes(1), DISARM_DURATION);
         }
     }
 }

@@ -2,7 +2,7 @@ package dev.belay.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.cluster.Disarming;
+import dev.belay.decision.cluster.DisarmPeriod;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -11,38 +11,38 @@ import org.junit.jupiter.api.Test;
 /** Until when a cluster is disarmed, as people read it on a node whose clock may differ. */
 class DisarmCountdownTest {
     private static final Instant NOW = Instant.parse("2026-11-01T12:00:00Z");
-    private static final Duration LENGTH = Duration.ofMinutes(5);
+    private static final Duration DISARM_DURATION = Duration.ofMinutes(5);
 
     private final DisarmCountdown countdown =
             new DisarmCountdown(InstantSource.fixed(NOW), () -> 0);
 
-    private static Disarming storedAt(Instant at) {
-        return new Disarming(at, LENGTH, "ada", "new switch");
+    private static DisarmPeriod periodStartingAt(Instant at) {
+        return new DisarmPeriod(at, DISARM_DURATION, "ada", "new switch");
     }
 
     @Test
-    void aTimeOfAnotherClockIsToldByThisOneAndAlwaysTheSame() {
-        var lastYear = storedAt(NOW.minus(Duration.ofDays(375)));
-        countdown.heard(1, LENGTH);
+    void convertsSkewedTimeToLocalClockConsistently() {
+        var skewedPeriod = periodStartingAt(NOW.minus(Duration.ofDays(375)));
+        countdown.start(1, DISARM_DURATION);
 
-        var told = countdown.byOwnClock(1, lastYear);
+        var converted = countdown.toLocalClock(1, skewedPeriod);
 
-        assertThat(Duration.between(NOW.plus(LENGTH), told.until()).abs())
+        assertThat(Duration.between(NOW.plus(DISARM_DURATION), converted.until()).abs())
                 .isLessThanOrEqualTo(Duration.ofMinutes(1));
-        assertThat(countdown.byOwnClock(1, lastYear)).isEqualTo(told);
+        assertThat(countdown.toLocalClock(1, skewedPeriod)).isEqualTo(converted);
     }
 
     @Test
-    void aClockThatIsRightIsNotCorrected() {
-        countdown.heard(1, LENGTH);
+    void leavesPeriodUnchangedWhenClocksAgree() {
+        countdown.start(1, DISARM_DURATION);
 
-        assertThat(countdown.byOwnClock(1, storedAt(NOW))).isEqualTo(storedAt(NOW));
+        assertThat(countdown.toLocalClock(1, periodStartingAt(NOW))).isEqualTo(periodStartingAt(NOW));
     }
 
     @Test
-    void ofWhatNobodyCountedThereIsOnlyWhatIsStored() {
-        var old = storedAt(NOW.minus(Duration.ofDays(375)));
+    void leavesPeriodUnchangedWhenNoCountdownIsRunning() {
+        var stored = periodStartingAt(NOW.minus(Duration.ofDays(375)));
 
-        assertThat(countdown.byOwnClock(1, old)).isEqualTo(old);
+        assertThat(countdown.toLocalClock(1, stored)).isEqualTo(stored);
     }
 }

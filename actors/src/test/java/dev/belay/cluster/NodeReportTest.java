@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 class NodeReportTest {
     @Test
-    void anyTextSurvivesAndNoTruncatedLineThrows() {
+    void parsesRandomTextAndToleratesTruncatedLines() {
         var random = new Random(44);
         for (int round = 0; round < 300; round++) {
             var text =
@@ -25,13 +25,13 @@ class NodeReportTest {
                             List.of(
                                     Concern.notice(
                                             "alerts/a", Concern.Kind.ALERTS, text, text, text)));
-            var line = report.line();
+            var line = report.toLine();
             assertThat(line).matches("[ -~]+");
-            assertThat(NodeReport.of(line)).contains(report);
-            assertThatCode(() -> NodeReport.of(line.substring(0, random.nextInt(line.length()))))
+            assertThat(NodeReport.parse(line)).contains(report);
+            assertThatCode(() -> NodeReport.parse(line.substring(0, random.nextInt(line.length()))))
                     .doesNotThrowAnyException();
         }
-        assertThat(NodeReport.of("belay/1 refused expected 'look'")).isEmpty();
-        assertThat(NodeReport.of("belay/1 report UNKNOWN")).isEmpty();
+        assertThat(NodeReport.parse("belay/1 refused expected 'look'")).isEmpty();
+        assertThat(NodeReport.parse("belay/1 report UNKNOWN")).isEmpty();
     }
 }

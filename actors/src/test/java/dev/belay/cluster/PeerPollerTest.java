@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
-import dev.belay.cluster.PeerPoller.Eviction;
+import dev.belay.cluster.PeerPoller.EvictionPolicy;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import java.io.IOException;
@@ -23,7 +23,7 @@ class PeerPollerTest {
     private static final class Poller extends PeerPoller<String> {
         private volatile String lastReply = "";
 
-        Poller(int port, Eviction eviction) {
+        Poller(int port, EvictionPolicy eviction) {
             super(new NodeDirectory(SELF.name(), List.of(SELF, PEER)), port, REQUEST, eviction);
         }
 
@@ -34,7 +34,7 @@ class PeerPollerTest {
         }
 
         /** Returns false if the reply timed out, as it can on a busy machine. */
-        boolean receives(Lifeline peer, String reply) {
+        boolean receives(LivenessPort peer, String reply) {
             peer.register(REQUEST, _ -> reply);
             lastReply = "";
             pollAll();
@@ -53,11 +53,11 @@ class PeerPollerTest {
         "IF_UNREACHABLE_OR_INVALID, false, false"
     })
     void failedPollEvictsAccordingToPolicy(
-            Eviction eviction, boolean keptIfInvalid, boolean keptIfUnreachable)
+            EvictionPolicy eviction, boolean keptIfInvalid, boolean keptIfUnreachable)
             throws IOException {
-        var here = new Lifeline.Here(PEER.name(), "run", new Incarnation(1), 0);
+        var here = new LivenessPort.StatusReply(PEER.name(), "run", new Incarnation(1), 0);
         var retry = await().atMost(Duration.ofSeconds(60)).pollDelay(Duration.ZERO);
-        try (var peer = Lifeline.open("127.0.0.1", 0, () -> here, new DisarmCountdown())) {
+        try (var peer = LivenessPort.open("127.0.0.1", 0, () -> here, new DisarmCountdown())) {
             var poller = new Poller(peer.port(), eviction);
             retry.until(() -> poller.receives(peer, "valid") && poller.receives(peer, "invalid"));
             assertThat(poller.cached(PEER.name()).isPresent()).isEqualTo(keptIfInvalid);

@@ -11,80 +11,80 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 class CpuIdentityTest {
-    private static final String INTEL =
+    private static final String INTEL_CPU =
             "Skylake-Server; vendor GenuineIntel; missing hle; TSC 2400000 kHz";
 
-    private static Optional<String> difference(String other) {
-        return CpuIdentity.parse(other)
-                .differenceFrom(CpuIdentity.parse(INTEL), new ServerName("alpha"));
+    private static Optional<String> differenceFromIntel(String cpuText) {
+        return CpuIdentity.parse(cpuText)
+                .differenceFrom(CpuIdentity.parse(INTEL_CPU), new ServerName("alpha"));
     }
 
     @Test
-    void eachDifferenceIsNamed() {
-        assertThat(difference(INTEL.replace("GenuineIntel", "AuthenticAMD")).orElseThrow())
+    void describesEachDifference() {
+        assertThat(differenceFromIntel(INTEL_CPU.replace("GenuineIntel", "AuthenticAMD")).orElseThrow())
                 .contains("AuthenticAMD but alpha has GenuineIntel");
-        assertThat(difference(INTEL.replace("hle", "avx512f hle")).orElseThrow())
+        assertThat(differenceFromIntel(INTEL_CPU.replace("hle", "avx512f hle")).orElseThrow())
                 .contains("avx512f")
                 .doesNotContain("hle");
-        assertThat(difference(INTEL.replace("; missing hle", "")).orElseThrow()).contains("hle");
-        assertThat(difference(INTEL.replace("2400000", "2400601")).orElseThrow())
+        assertThat(differenceFromIntel(INTEL_CPU.replace("; missing hle", "")).orElseThrow()).contains("hle");
+        assertThat(differenceFromIntel(INTEL_CPU.replace("2400000", "2400601")).orElseThrow())
                 .contains("2400601 kHz", "tsc-frequency");
     }
 
-    private static Optional<Qemu> server(String model, String rest) {
+    private static Optional<QemuInfo> amdServer(String model, String suffix) {
         return Optional.of(
-                new Qemu(
+                new QemuInfo(
                         "11.1.4",
                         "pc",
                         "kvm",
-                        model + "; vendor AuthenticAMD" + rest,
+                        model + "; vendor AuthenticAMD" + suffix,
                         Optional.empty()));
     }
 
     @Test
-    void aNewVmGetsTheHighestLevelOfAllServersUnlessOneHasAModel() {
-        var v3 = server("default", "; level x86-64-v3; host 1");
-        var v2 = server("default", "; level x86-64-v2; host 2");
+    void commonLevelIsLowestServerLevelUnlessAnyServerHasCustomModel() {
+        var v3 = amdServer("default", "; level x86-64-v3; host 1");
+        var v2 = amdServer("default", "; level x86-64-v2; host 2");
 
         assertThat(CpuIdentity.commonLevel(List.of(v3, v3))).contains(CpuLevel.V3);
         assertThat(CpuIdentity.commonLevel(List.of(v2, v3))).contains(CpuLevel.V2);
         assertThat(CpuIdentity.commonLevel(List.of(v3, Optional.empty()))).contains(CpuLevel.V2);
-        assertThat(CpuIdentity.commonLevel(List.of(v3, server("default", "; host 3")))).isEmpty();
+        assertThat(CpuIdentity.commonLevel(List.of(v3, amdServer("default", "; host 3")))).isEmpty();
         assertThat(
                         CpuIdentity.commonLevel(
-                                List.of(v3, server("EPYC", "; level x86-64-v3; host 1"))))
+                                List.of(v3, amdServer("EPYC", "; level x86-64-v3; host 1"))))
                 .isEmpty();
     }
 
     @Test
-    void aVmWithItsOwnCpuIgnoresTheServersModels() {
+    void vmWithOwnCpuModelIgnoresServerModels() {
         var alpha = new ServerName("alpha");
-        var newer = CpuIdentity.parse("EPYC; vendor AuthenticAMD; level x86-64-v3; host 1");
-        var older = CpuIdentity.parse("default; vendor AuthenticAMD; level x86-64-v2; host 2");
+        var v3Cpu = CpuIdentity.parse("EPYC; vendor AuthenticAMD; level x86-64-v3; host 1");
+        var v2Cpu = CpuIdentity.parse("default; vendor AuthenticAMD; level x86-64-v2; host 2");
 
-        assertThat(CpuIdentity.parse(newer.text())).isEqualTo(newer);
-        assertThat(older.differenceFrom(newer, alpha, "x86-64-v2")).isEmpty();
-        assertThat(older.differenceFrom(newer, alpha, "x86-64-v3").orElseThrow())
+        assertThat(CpuIdentity.parse(v3Cpu.text())).isEqualTo(v3Cpu);
+        assertThat(v2Cpu.differenceFrom(v3Cpu, alpha, "x86-64-v2")).isEmpty();
+        assertThat(v2Cpu.differenceFrom(v3Cpu, alpha, "x86-64-v3").orElseThrow())
                 .contains("x86-64-v3");
-        assertThat(newer.differenceFrom(older, alpha, "host").orElseThrow())
+        assertThat(v3Cpu.differenceFrom(v2Cpu, alpha, "host").orElseThrow())
                 .contains("identical CPUs");
-        assertThat(CpuIdentity.parse(INTEL).differenceFrom(newer, alpha, "x86-64-v2").orElseThrow())
+        assertThat(CpuIdentity.parse(INTEL_CPU).differenceFrom(v3Cpu, alpha, "x86-64-v2").orElseThrow())
                 .contains("vendor");
     }
 
     @Test
-    void calibrationNoiseIsNoDifference() {
-        assertThat(difference(INTEL.replace("2400000", "2400600"))).isEmpty();
+    void ignoresTscCalibrationNoise() {
+        assertThat(differenceFromIntel(INTEL_CPU.replace("2400000", "2400600"))).isEmpty();
     }
 
     @Test
-    void anOlderNodeIsComparedByItsModel() {
-        assertThat(difference("Skylake-Server")).isEmpty();
-        assertThat(difference("EPYC").orElseThrow()).contains("model EPYC");
+    void comparesOnlyModelWhenNodeReportsNoDetails() {
+        assertThat(differenceFromIntel("Skylake-Server")).isEmpty();
+        assertThat(differenceFromIntel("EPYC").orElseThrow()).contains("model EPYC");
     }
 
     @Test
-    void textRoundTripsAndTruncatedTextParses() {
+    void parsesOwnTextEvenWhenTruncated() {
         var random = new Random(47);
         var models = List.of("default", "host (Xeon(R) @ 2.40GHz)", "a; vendor b", "max,-sse4.1");
         for (int run = 0; run < 1000; run++) {
@@ -100,8 +100,8 @@ class CpuIdentityTest {
                                     CpuFlags.ALL.subList(0, random.nextInt(4)),
                                     random.nextBoolean());
             assertThat(CpuIdentity.parse(cpu.text())).isEqualTo(cpu);
-            var cut = cpu.text().substring(0, random.nextInt(cpu.text().length()));
-            assertThat(cut).startsWith(CpuIdentity.parse(cut).model());
+            var truncated = cpu.text().substring(0, random.nextInt(cpu.text().length()));
+            assertThat(truncated).startsWith(CpuIdentity.parse(truncated).model());
         }
     }
 }

@@ -11,16 +11,16 @@ class QemuVersionsTest {
     void versionsAreComparedNumerically() {
         var random = new Random(1);
         for (int round = 0; round < 1000; round++) {
-            int one = 200 + random.nextInt(2000);
-            int other = one + random.nextInt(-200, 200);
-            assertThat(QemuVersions.isNewer(version(one), version(other))).isEqualTo(one > other);
-            assertThat(QemuVersions.isSameSeries(version(one), version(other)))
-                    .isEqualTo(one / 12 == other / 12);
+            int left = 200 + random.nextInt(2000);
+            int right = left + random.nextInt(-200, 200);
+            assertThat(QemuVersions.isNewer(version(left), version(right))).isEqualTo(left > right);
+            assertThat(QemuVersions.isSameSeries(version(left), version(right)))
+                    .isEqualTo(left / 12 == right / 12);
         }
     }
 
     @Test
-    void aMalformedVersionIsNeitherNewerNorOlder() {
+    void malformedVersionIsNeitherNewerNorOlder() {
         for (var text : List.of("", "12", "12..1", "../x", "99999999999.0.0")) {
             assertThat(QemuVersions.isNewer(text, "11.1.0")).isFalse();
             assertThat(QemuVersions.isNewer("11.1.0", text)).isFalse();

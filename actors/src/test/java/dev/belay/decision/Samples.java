@@ -2,22 +2,22 @@ package dev.belay.decision;
 
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
-import dev.belay.decision.cluster.Disarming;
+import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.decision.server.ServerEvent;
-import dev.belay.decision.server.ServerHistory;
+import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.life.Context;
+import dev.belay.decision.vm.life.VmDecisionContext;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmHistory;
+import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.model.Desired;
+import dev.belay.model.DesiredState;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.PairAddress;
 import dev.belay.model.Placement;
 import dev.belay.model.RunRight;
@@ -42,118 +42,118 @@ public final class Samples {
     public static final Epoch E6 = new Epoch(6);
     public static final Epoch E7 = new Epoch(7);
     public static final Epoch E8 = new Epoch(8);
-    public static final int MEMORY = 1024;
+    public static final int MEMORY_MIB = 1024;
     public static final VmSpec SPEC = spec(WEB);
-    public static final RunRight RIGHT = right(E7, ALPHA, I2);
-    public static final RunRight SECONDARY = right(E8, BETA, I1);
+    public static final RunRight ALPHA_REPLICA = runRight(E7, ALPHA, I2);
+    public static final RunRight BETA_REPLICA = runRight(E8, BETA, I1);
     public static final PairAddress PAIR_ADDRESS = new PairAddress("10.0.0.2", 1, 2, List.of());
 
     /** At level RESTART, with one mirrored disk. */
     public static final VmSpec MIRROR_SPEC = spec(WEB, DiskKind.MIRRORED);
 
     /** At level SYSTEM, with the same disk. */
-    public static final VmSpec PAIR_SPEC = MIRROR_SPEC.at(Level.SYSTEM);
+    public static final VmSpec PAIR_SPEC = MIRROR_SPEC.atLevel(ProtectionLevel.SYSTEM);
 
-    public static final PairAddress MIRROR_ADDRESS = PairAddress.ofMirror("10.0.0.2", 2);
-    public static final PairAddress TARGET_ADDRESS = PairAddress.ofMigration("10.0.0.2", 1, 2);
-    public static final Proof PROOF = new Proof(Proof.Kind.LEASE, "waited", AT);
+    public static final PairAddress MIRROR_ADDRESS = PairAddress.forMirror("10.0.0.2", 2);
+    public static final PairAddress TARGET_ADDRESS = PairAddress.forMigration("10.0.0.2", 1, 2);
+    public static final FencingProof PROOF = new FencingProof(FencingProof.Kind.LEASE, "waited", AT);
 
-    public static final Qemu QEMU =
-            new Qemu("11.1.3", "pc-i440fx-11.1", "kvm", "default", Optional.empty());
-    public static final Qemu OTHER_QEMU =
-            new Qemu("9.2.0", "pc-i440fx-9.2", "kvm", "default", Optional.empty());
+    public static final QemuInfo QEMU =
+            new QemuInfo("11.1.3", "pc-i440fx-11.1", "kvm", "default", Optional.empty());
+    public static final QemuInfo OTHER_QEMU =
+            new QemuInfo("9.2.0", "pc-i440fx-9.2", "kvm", "default", Optional.empty());
 
     public static final Component NO_CARRIER =
             new Component(
                     Component.Kind.UPLINK, "br0", Component.Health.FAILED, "eth0 has no carrier");
 
     /** Both servers are up; alpha has more room, so it is chosen first. */
-    public static final Context BOTH = context(view(ALPHA, I2, 8192), view(BETA, I1, 4096));
+    public static final VmDecisionContext BOTH_UP = context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 4096));
 
-    public static final Context ONLY_BETA = context(down(ALPHA, I2), view(BETA, I1, 4096));
-    public static final Context NOBODY = context();
-    public static final Disarming DISARMING =
-            new Disarming(AT, Duration.ofMinutes(30), "ada", "new switch");
+    public static final VmDecisionContext ONLY_BETA_UP = context(downServer(ALPHA, I2), upServer(BETA, I1, 4096));
+    public static final VmDecisionContext NO_SERVERS = context();
+    public static final DisarmPeriod DISARM_PERIOD =
+            new DisarmPeriod(AT, Duration.ofMinutes(30), "ada", "new switch");
 
     /** Both are up, and no VM may be moved. */
-    public static final Context DISARMED =
-            with(BOTH, new ClusterView(BOTH.view().servers(), Optional.of(DISARMING), List.of()));
+    public static final VmDecisionContext FAILOVER_DISARMED =
+            withView(BOTH_UP, new ClusterView(BOTH_UP.view().servers(), Optional.of(DISARM_PERIOD), List.of()));
 
     /** Only beta is up, and a VM of higher priority wants all that it has. */
-    public static final Context CROWDED =
-            with(
-                    ONLY_BETA,
+    public static final VmDecisionContext BETA_MEMORY_CLAIMED =
+            withView(
+                    ONLY_BETA_UP,
                     new ClusterView(
-                            ONLY_BETA.view().servers(),
+                            ONLY_BETA_UP.view().servers(),
                             Optional.empty(),
-                            List.of(claim("db", 10, 4096))));
+                            List.of(memoryClaim("db", 10, 4096))));
 
     /** Alpha is to be empty, and beta has room. */
-    public static final Context EMPTYING_ALPHA =
-            context(maintained(ALPHA, I2, false), view(BETA, I1, 4096));
+    public static final VmDecisionContext EVACUATING_ALPHA =
+            context(serverInMaintenance(ALPHA, I2, false), upServer(BETA, I1, 4096));
 
-    public static final Context RESTARTING_ALPHA =
-            context(maintained(ALPHA, I2, true), view(BETA, I1, 4096));
+    public static final VmDecisionContext EVACUATING_ALPHA_WITH_RESTART =
+            context(serverInMaintenance(ALPHA, I2, true), upServer(BETA, I1, 4096));
 
-    public static final Context EMPTYING_BETA =
-            context(view(ALPHA, I2, 8192), maintained(BETA, I1, false));
+    public static final VmDecisionContext EVACUATING_BETA =
+            context(upServer(ALPHA, I2, 8192), serverInMaintenance(BETA, I1, false));
 
-    public static final LeaseTerms TERMS =
+    public static final LeaseTerms LEASE_TERMS =
             new LeaseTerms(Duration.ofSeconds(3), Duration.ofMillis(500), Duration.ofMillis(250));
 
-    public static final LeaseTerms LONGER_TERMS =
-            new LeaseTerms(Duration.ofSeconds(9), TERMS.renewal(), TERMS.margin());
+    public static final LeaseTerms LONGER_LEASE_TERMS =
+            new LeaseTerms(Duration.ofSeconds(9), LEASE_TERMS.renewal(), LEASE_TERMS.margin());
 
     private Samples() {}
 
     public static VmSpec spec(VmName name) {
-        return VmSpec.of(name, MEMORY).withPriority(0);
+        return VmSpec.of(name, MEMORY_MIB).withPriority(0);
     }
 
     /** With one disk. */
     public static VmSpec spec(VmName name, DiskKind kind) {
-        return VmSpec.of(name, MEMORY)
+        return VmSpec.of(name, MEMORY_MIB)
                 .withDisks(
                         List.of(new DiskSpec("root", kind, Optional.of("/srv/web.raw"), "raw", 0)))
                 .withPriority(0);
     }
 
-    private static Context with(Context context, ClusterView view) {
-        return new Context(context.at(), context.where(), view);
+    private static VmDecisionContext withView(VmDecisionContext context, ClusterView view) {
+        return new VmDecisionContext(context.at(), context.node(), view);
     }
 
-    public static ClusterView.Claim claim(
-            String vm, int priority, int memoryMiB, ServerName... no) {
-        return new ClusterView.Claim(
-                new VmName(vm), priority, memoryMiB, Placement.ANYWHERE, List.of(no));
+    public static ClusterView.MemoryClaim memoryClaim(
+            String vm, int priority, int memoryMiB, ServerName... excludedServers) {
+        return new ClusterView.MemoryClaim(
+                new VmName(vm), priority, memoryMiB, Placement.ANYWHERE, List.of(excludedServers));
     }
 
-    public static RunRight right(Epoch epoch, ServerName server, Incarnation incarnation) {
+    public static RunRight runRight(Epoch epoch, ServerName server, Incarnation incarnation) {
         return new RunRight(WEB, epoch, server, incarnation);
     }
 
     /** A VM at epoch 7 without a history of failures. */
-    public static Vm vm(Desired desired) {
-        return Vm.created(SPEC, desired, Epoch.NONE).at(E7);
+    public static Vm vm(DesiredState desired) {
+        return Vm.create(SPEC, desired, Epoch.NONE).with(E7);
     }
 
-    public static Vm wanted() {
-        return vm(Desired.RUNNING);
+    public static Vm enabledVm() {
+        return vm(DesiredState.RUNNING);
     }
 
     /** At level SYSTEM, and it started on alpha. */
-    public static Vm paired() {
-        return Vm.created(PAIR_SPEC, Desired.RUNNING, Epoch.NONE).at(E7).hasRun().newestOn(ALPHA);
+    public static Vm lockstepVm() {
+        return Vm.create(PAIR_SPEC, DesiredState.RUNNING, Epoch.NONE).with(E7).withRunRecorded().withUpToDateDisksOn(ALPHA);
     }
 
     /** At level RESTART with a mirrored disk, and it started on alpha. */
-    public static Vm copied() {
-        return paired().at(Level.RESTART);
+    public static Vm mirroredVm() {
+        return lockstepVm().with(ProtectionLevel.RESTART);
     }
 
     /** The same in the middle of its first failover. */
-    public static Vm wantedInFailover() {
-        return wanted().failingOver(
+    public static Vm vmInFailover() {
+        return enabledVm().withFailover(
                         new Failover(
                                 1,
                                 "server alpha is down",
@@ -164,16 +164,16 @@ public final class Samples {
                                 List.of()));
     }
 
-    public static Context context(ServerView... servers) {
-        return new Context(AT, "witness", new ClusterView(List.of(servers)));
+    public static VmDecisionContext context(ServerView... servers) {
+        return new VmDecisionContext(AT, "witness", new ClusterView(List.of(servers)));
     }
 
-    public static ServerView view(ServerName name, Incarnation incarnation, int freeMiB) {
-        return view(name, incarnation, freeMiB, QEMU);
+    public static ServerView upServer(ServerName name, Incarnation incarnation, int freeMiB) {
+        return upServer(name, incarnation, freeMiB, QEMU);
     }
 
-    public static ServerView view(
-            ServerName name, Incarnation incarnation, int freeMiB, Qemu qemu) {
+    public static ServerView upServer(
+            ServerName name, Incarnation incarnation, int freeMiB, QemuInfo qemu) {
         return new ServerView(
                 name,
                 incarnation,
@@ -188,7 +188,7 @@ public final class Samples {
                 Optional.of(qemu));
     }
 
-    public static ServerView maintained(
+    public static ServerView serverInMaintenance(
             ServerName name, Incarnation incarnation, boolean restartVms) {
         return new ServerView(
                 name,
@@ -205,7 +205,7 @@ public final class Samples {
     }
 
     /** With room, and out of reach. */
-    public static ServerView silent(ServerName name, Incarnation incarnation, boolean frozen) {
+    public static ServerView unreachableServer(ServerName name, Incarnation incarnation, boolean fencingSuspended) {
         return new ServerView(
                 name,
                 incarnation,
@@ -213,14 +213,14 @@ public final class Samples {
                 false,
                 false,
                 false,
-                frozen,
+                fencingSuspended,
                 8192,
                 8192,
                 Optional.empty(),
                 Optional.of(QEMU));
     }
 
-    public static ServerView down(ServerName name, Incarnation incarnation) {
+    public static ServerView downServer(ServerName name, Incarnation incarnation) {
         return new ServerView(
                 name,
                 incarnation,
@@ -240,21 +240,21 @@ public final class Samples {
         return new Decision.Accepted<>(events, actions);
     }
 
-    public static VmState after(VmState state, List<VmEvent> events) {
+    public static VmState applyEvents(VmState state, List<VmEvent> events) {
         for (var event : events) {
-            state = VmHistory.apply(state, event);
+            state = VmEventHandler.apply(state, event);
         }
         return state;
     }
 
-    public static ServerState afterAll(ServerState state, List<ServerEvent> events) {
+    public static ServerState applyServerEvents(ServerState state, List<ServerEvent> events) {
         for (var event : events) {
-            state = ServerHistory.apply(state, event);
+            state = ServerEventApplier.apply(state, event);
         }
         return state;
     }
 
-    public static String name(Object value) {
+    public static String typeName(Object value) {
         return value.getClass().getSimpleName();
     }
 }

@@ -3,31 +3,31 @@ package dev.belay.decision;
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
-import static dev.belay.decision.Samples.MEMORY;
+import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.PROOF;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.WEB;
-import static dev.belay.decision.Samples.after;
-import static dev.belay.decision.Samples.afterAll;
+import static dev.belay.decision.Samples.applyEvents;
+import static dev.belay.decision.Samples.applyServerEvents;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.server.ServerAction;
 import dev.belay.decision.server.ServerEvent;
-import dev.belay.decision.server.ServerHistory;
+import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerInput;
-import dev.belay.decision.server.ServerLife;
-import dev.belay.decision.server.ServerRules;
+import dev.belay.decision.server.ServerStateMachine;
+import dev.belay.decision.server.ServerDecisionInvariants;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.fit.Candidates;
-import dev.belay.decision.vm.life.Context;
-import dev.belay.decision.vm.life.VmLife;
-import dev.belay.decision.vm.life.VmRules;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.fit.ServerEligibility;
+import dev.belay.decision.vm.life.VmDecisionContext;
+import dev.belay.decision.vm.life.VmStateMachine;
+import dev.belay.decision.vm.life.VmDecisionInvariants;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmHistory;
+import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.model.Desired;
+import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairPurpose;
@@ -54,29 +54,29 @@ import org.junit.jupiter.params.provider.MethodSource;
  * a world gives them in which everything works. Run one seed again with {@code -Dseed=N}.
  */
 class WalkTest {
-    private static final int SEEDS = 800;
+    private static final int BASIC_WALKS = 800;
 
     /** So many more, in which VMs change, too. */
-    private static final int CHANGING = 150;
+    private static final int SPEC_CHANGE_WALKS = 150;
 
     /** So many more, with reverts and growing disks. */
-    private static final int REVERTING = 400;
+    private static final int DISK_CHANGE_WALKS = 400;
 
     /** Walks from this seed on also have disk jobs, and undo reverts. */
-    private static final int FIRST_WITH_JOBS = 10_000;
+    private static final int FIRST_DISK_JOB_SEED = 10_000;
 
-    private static final int STEPS = 200;
-    private static final int CALM_STEPS = 150;
+    private static final int RANDOM_STEPS = 200;
+    private static final int MAX_RECOVERY_STEPS = 150;
     private static final List<ServerName> SERVERS = List.of(ALPHA, BETA);
 
     static LongStream seeds() {
-        var one = Long.getLong("seed");
-        return one != null ? LongStream.of(one) : LongStream.range(0, SEEDS + CHANGING);
+        var fixedSeed = Long.getLong("seed");
+        return fixedSeed != null ? LongStream.of(fixedSeed) : LongStream.range(0, BASIC_WALKS + SPEC_CHANGE_WALKS);
     }
 
     @ParameterizedTest(name = "seed={0}")
     @MethodSource("seeds")
-    void aVmKeepsItsRulesAndInTheEndIsAsDesired(long seed) {
+    void vmKeepsInvariantsAndReachesDesiredState(long seed) {
         try {
             walkVm(seed, new TreeSet<>());
         } catch (AssertionError | RuntimeException e) {
@@ -86,7 +86,7 @@ class WalkTest {
 
     @ParameterizedTest(name = "seed={0}")
     @MethodSource("seeds")
-    void aServerKeepsItsRulesAndInTheEndIsAdmitted(long seed) {
+    void serverKeepsInvariantsAndIsEventuallyAdmitted(long seed) {
         try {
             walkServer(seed, new TreeSet<>());
         } catch (AssertionError | RuntimeException e) {
@@ -95,14 +95,14 @@ class WalkTest {
     }
 
     @Test
-    void anInterruptedRevertOrResizeIsFinished() {
-        var taken = new TreeSet<String>();
+    void completesInterruptedRevertOrResize() {
+        var transitions = new TreeSet<String>();
         // Odd seeds have mirrored disks.
-        LongStream.range(0, REVERTING).forEach(k -> walkVm(SEEDS + CHANGING + 2 * k + 1, taken));
+        LongStream.range(0, DISK_CHANGE_WALKS).forEach(i -> walkVm(BASIC_WALKS + SPEC_CHANGE_WALKS + 2 * i + 1, transitions));
 
-        assertThat(taken.stream().filter(step -> step.contains("-VmReverted-")))
+        assertThat(transitions.stream().filter(transition -> transition.contains("-VmReverted-")))
                 .containsExactly("Stopped -VmReverted-> Stopped");
-        assertThat(taken)
+        assertThat(transitions)
                 .contains(
                         "Running -DiskGrowthEnded-> Running",
                         "Lockstep -DiskGrowthBegan-> Lockstep");
@@ -110,64 +110,64 @@ class WalkTest {
                         List.of(
                                 "Starting",
                                 "Running",
-                                "Copying",
+                                "Syncing",
                                 "Lockstep",
                                 "GoingSolo",
                                 "Stopping",
                                 "FailingOver"))
-                .allMatch(state -> taken.contains("%1$s -RevertRequested-> %1$s".formatted(state)));
+                .allMatch(state -> transitions.contains("%1$s -RevertRequested-> %1$s".formatted(state)));
     }
 
     @Test
-    void changesThatWaitForADiskJobSurviveFailures() {
-        var taken = new TreeSet<String>();
+    void vmConvergesWhenDiskJobsDelayChanges() {
+        var transitions = new TreeSet<String>();
         LongStream.range(0, Long.getLong("walks", 200))
-                .forEach(k -> walkVm(FIRST_WITH_JOBS + 2 * k + 1, taken));
+                .forEach(i -> walkVm(FIRST_DISK_JOB_SEED + 2 * i + 1, transitions));
 
-        assertThat(List.of("Running", "Pairing", "Copying", "Lockstep", "GoingSolo"))
-                .allMatch(state -> taken.contains("%1$s -DiskJobBegan-> %1$s".formatted(state)));
+        assertThat(List.of("Running", "Pairing", "Syncing", "Lockstep", "GoingSolo"))
+                .allMatch(state -> transitions.contains("%1$s -DiskJobBegan-> %1$s".formatted(state)));
     }
 
-    private static VmInput anyJobOrUndo(RandomGenerator random, VmState.Present state) {
+    private static VmInput randomDiskJobOrUndo(RandomGenerator random, VmState.Present state) {
         var vm = state.vm();
-        if (state instanceof VmState.Stopped && !vm.past().kept().isEmpty()) {
-            return new VmInput.UndoRevert(vm.spec(), vm.spec(), vm.past().kept().getFirst());
+        if (state instanceof VmState.Stopped && !vm.diskHistory().orphanedDisks().isEmpty()) {
+            return new VmInput.UndoRevert(vm.spec(), vm.spec(), vm.diskHistory().orphanedDisks().getFirst());
         }
         if (!vm.jobs().isEmpty()) {
             return random.nextBoolean()
                     ? new VmInput.Stop(false)
-                    : new VmInput.DiskJobOver(vm.jobs().getFirst());
+                    : new VmInput.DiskJobFinished(vm.jobs().getFirst());
         }
-        return Rights.secondary(state)
+        return RunRights.secondary(state)
                 .filter(_ -> random.nextBoolean())
-                .or(() -> Rights.right(state))
+                .or(() -> RunRights.current(state))
                 // A job can only have begun on an instance that has started.
                 .filter(_ -> !(state instanceof VmState.Starting))
                 .<VmInput>map(
-                        copy -> new VmInput.HoldDisks(new DiskJob(DiskJob.Kind.BACKUP, copy, AT)))
+                        replica -> new VmInput.HoldDisks(new DiskJob(DiskJob.Kind.BACKUP, replica, AT)))
                 .orElseGet(VmInput.Start::new);
     }
 
-    private static VmInput anyDiskChange(RandomGenerator random, VmSpec now) {
-        var disk = now.disks().getFirst();
+    private static VmInput randomDiskChange(RandomGenerator random, VmSpec spec) {
+        var disk = spec.disks().getFirst();
         return random.nextBoolean()
-                ? new VmInput.Change(now.withDisks(List.of(disk.withSizeMiB(disk.sizeMiB() + 1))))
+                ? new VmInput.ChangeSpec(spec.withDisks(List.of(disk.withSizeMiB(disk.sizeMiB() + 1))))
                 : new VmInput.Revert(
-                        now.withDisks(List.of(disk.withPath("/backup/" + random.nextInt(3)))), now);
+                        spec.withDisks(List.of(disk.withPath("/backup/" + random.nextInt(3)))), spec);
     }
 
     /** The walks are worth their time only if they go everywhere that the pictures show. */
     @Test
-    void theWalksTakeEveryTransition() {
-        var taken = new TreeSet<String>();
-        for (long seed = 0; seed < SEEDS + CHANGING; seed++) {
-            walkVm(seed, taken);
-            walkServer(seed, taken);
+    void walksTakeExactlyTheExpectedTransitions() {
+        var transitions = new TreeSet<String>();
+        for (long seed = 0; seed < BASIC_WALKS + SPEC_CHANGE_WALKS; seed++) {
+            walkVm(seed, transitions);
+            walkServer(seed, transitions);
         }
-        assertThat(taken).containsExactlyElementsOf(new TreeSet<>(expected()));
+        assertThat(transitions).containsExactlyElementsOf(new TreeSet<>(expectedTransitions()));
     }
 
-    static List<String> expected() {
+    static List<String> expectedTransitions() {
         try (var file = WalkTest.class.getResourceAsStream("transitions.txt")) {
             return file == null
                     ? List.of()
@@ -180,75 +180,75 @@ class WalkTest {
         }
     }
 
-    private static void walkVm(long seed, TreeSet<String> taken) {
+    private static void walkVm(long seed, TreeSet<String> transitions) {
         var random = RandomGeneratorFactory.of("L64X128MixRandom").create(seed);
         var history = new ArrayList<VmEvent>();
-        VmState state = VmHistory.NEW;
+        VmState state = VmEventHandler.INITIAL_STATE;
         var spec =
                 switch ((int) (seed % 4)) {
                     case 1 -> Samples.PAIR_SPEC;
                     case 3 -> Samples.MIRROR_SPEC;
                     default -> SPEC;
                 };
-        for (int step = 0; step < STEPS; step++) {
+        for (int step = 0; step < RANDOM_STEPS; step++) {
             var input =
-                    seed >= SEEDS && random.nextInt(12) == 0
-                            ? anyChange(random, state, spec)
-                            : anyVmInput(random, state, spec);
-            if (seed >= SEEDS + CHANGING
+                    seed >= BASIC_WALKS && random.nextInt(12) == 0
+                            ? randomSpecChange(random, state, spec)
+                            : randomVmInput(random, state, spec);
+            if (seed >= BASIC_WALKS + SPEC_CHANGE_WALKS
                     && state instanceof VmState.Present present
                     && random.nextInt(25) == 0) {
-                input = anyDiskChange(random, present.vm().spec());
+                input = randomDiskChange(random, present.vm().spec());
             }
-            if (seed >= FIRST_WITH_JOBS
+            if (seed >= FIRST_DISK_JOB_SEED
                     && state instanceof VmState.Present present
                     && random.nextInt(6) == 0) {
-                input = anyJobOrUndo(random, present);
+                input = randomDiskJobOrUndo(random, present);
             }
-            state = take(state, anyView(random), input, history, taken);
+            state = applyInput(state, randomContext(random), input, history, transitions);
         }
         while (state instanceof VmState.Present present && !present.vm().jobs().isEmpty()) {
             state =
-                    take(
+                    applyInput(
                             state,
-                            Samples.BOTH,
-                            new VmInput.DiskJobOver(present.vm().jobs().getFirst()),
+                            Samples.BOTH_UP,
+                            new VmInput.DiskJobFinished(present.vm().jobs().getFirst()),
                             history,
-                            taken);
+                            transitions);
         }
-        for (int step = 0; step < CALM_STEPS && !isDone(state); step++) {
-            state = take(state, Samples.BOTH, answer(state), history, taken);
+        for (int step = 0; step < MAX_RECOVERY_STEPS && !hasConverged(state); step++) {
+            state = applyInput(state, Samples.BOTH_UP, nextHealthyInput(state), history, transitions);
         }
-        assertThat(isDone(state)).as("after the calm half: %s", state).isTrue();
-        assertThat(after(VmHistory.NEW, history)).as("replay").isEqualTo(state);
+        assertThat(hasConverged(state)).as("after the calm half: %s", state).isTrue();
+        assertThat(applyEvents(VmEventHandler.INITIAL_STATE, history)).as("replay").isEqualTo(state);
     }
 
-    private static VmState take(
+    private static VmState applyInput(
             VmState state,
-            Context now,
+            VmDecisionContext context,
             VmInput input,
             List<VmEvent> history,
-            TreeSet<String> taken) {
-        if (!(VmLife.decide(state, now, input) instanceof Accepted<VmEvent, VmAction> accepted)) {
+            TreeSet<String> transitions) {
+        if (!(VmStateMachine.decide(state, context, input) instanceof Accepted<VmEvent, VmAction> accepted)) {
             return state;
         }
-        VmRules.check(state, input, accepted);
+        VmDecisionInvariants.check(state, input, accepted);
         for (var event : accepted.events()) {
-            var next = VmHistory.apply(state, event);
-            taken.add(
+            var next = VmEventHandler.apply(state, event);
+            transitions.add(
                     "%s -%s-> %s"
                             .formatted(
-                                    Samples.name(state), Samples.name(event), Samples.name(next)));
-            assertThat(VmLife.last(state).isAfter(VmLife.last(next))).isFalse();
+                                    Samples.typeName(state), Samples.typeName(event), Samples.typeName(next)));
+            assertThat(VmStateMachine.lastEpoch(state).isAfter(VmStateMachine.lastEpoch(next))).isFalse();
             if (event instanceof VmEvent.PairGranted
-                    && next instanceof VmState.Copying copying
-                    && copying.purpose() == PairPurpose.LOCKSTEP) {
-                assertThat(copying.vm().spec().level())
+                    && next instanceof VmState.Syncing syncing
+                    && syncing.purpose() == PairPurpose.LOCKSTEP) {
+                assertThat(syncing.vm().spec().level())
                         .as("lockstep after %s", state)
-                        .isEqualTo(dev.belay.model.Level.SYSTEM);
+                        .isEqualTo(dev.belay.model.ProtectionLevel.SYSTEM);
             }
-            if (event instanceof VmEvent.RightGranted) {
-                assertThat(VmLife.vm(next).isWanted()).as("a start after %s", input).isTrue();
+            if (event instanceof VmEvent.RunRightGranted) {
+                assertThat(VmStateMachine.vm(next).shouldRun()).as("a start after %s", input).isTrue();
             }
             state = next;
         }
@@ -256,113 +256,113 @@ class WalkTest {
         return state;
     }
 
-    private static boolean isDone(VmState state) {
+    private static boolean hasConverged(VmState state) {
         if (state instanceof VmState.Present present
-                && (present.vm().wish().revert().isPresent()
-                        || (present.vm().isGrowing() && present.vm().isWanted()))) {
+                && (present.vm().intent().revert().isPresent()
+                        || (present.vm().isGrowing() && present.vm().shouldRun()))) {
             return false;
         }
         return switch (state) {
             case VmState.Absent _ -> true;
             case VmState.Stopped s ->
-                    s.vm().desired() == Desired.STOPPED && s.vm().ending().isEmpty();
+                    s.vm().desired() == DesiredState.STOPPED && s.vm().terminatingReplicas().isEmpty();
             case VmState.Running s ->
-                    s.vm().desired() == Desired.RUNNING
-                            && !s.vm().wantsSecond()
-                            && s.vm().mirror().isPresent() == s.vm().wantsMirror()
-                            && s.vm().mirror().filter(holder -> !lives(holder)).isEmpty();
+                    s.vm().desired() == DesiredState.RUNNING
+                            && !s.vm().needsSecondServer()
+                            && s.vm().mirror().isPresent() == s.vm().needsMirror()
+                            && s.vm().mirror().filter(mirror -> !isLive(mirror)).isEmpty();
             case VmState.Lockstep s ->
-                    s.vm().wantsPair() && lives(s.primary()) && lives(s.secondary());
+                    s.vm().needsLockstep() && isLive(s.primary()) && isLive(s.secondary());
             default -> false;
         };
     }
 
     /** What a world in which everything works says next. */
-    private static VmInput answer(VmState state) {
-        if (state instanceof VmState.Present present && !present.vm().ending().isEmpty()) {
-            var right = present.vm().ending().getFirst();
+    private static VmInput nextHealthyInput(VmState state) {
+        if (state instanceof VmState.Present present && !present.vm().terminatingReplicas().isEmpty()) {
+            var runRight = present.vm().terminatingReplicas().getFirst();
             return state instanceof VmState.FailingOver
-                    ? new VmInput.Outlived(right)
-                    : new VmInput.ReplicaGone(right, VmInput.Cause.STOPPED, "");
+                    ? new VmInput.PeerVouchExpired(runRight)
+                    : new VmInput.ReplicaGone(runRight, VmInput.Cause.STOPPED, "");
         }
-        return next(state);
+        return awaitedInput(state);
     }
 
     /** The same, but what lost lives on. */
-    private static VmInput next(VmState state) {
+    private static VmInput awaitedInput(VmState state) {
         return switch (state) {
             case VmState.Absent _, VmState.Stopped _ -> new VmInput.Tick();
-            case VmState.Running s when !lives(s.right()) -> lost(s.right());
-            case VmState.Running s when s.vm().mirror().filter(m -> !lives(m)).isPresent() ->
-                    lost(s.vm().mirror().get());
-            case VmState.Running s when s.vm().mirror().isPresent() || !s.vm().isWanted() ->
+            case VmState.Running s when !isLive(s.runRight()) -> serverLost(s.runRight());
+            case VmState.Running s when s.vm().mirror().filter(mirror -> !isLive(mirror)).isPresent() ->
+                    serverLost(s.vm().mirror().get());
+            case VmState.Running s when s.vm().mirror().isPresent() || !s.vm().shouldRun() ->
                     new VmInput.Tick();
             case VmState.Running s when s.vm().isGrowing() ->
-                    new VmInput.DisksGrown(s.right(), s.vm().spec().disks());
-            case VmState.Running s -> new VmInput.BackOffOver(s.vm().epoch());
-            case VmState.Pairing s when !lives(s.right()) -> lost(s.right());
+                    new VmInput.DisksGrown(s.runRight(), s.vm().spec().disks());
+            case VmState.Running s -> new VmInput.BackOffElapsed(s.vm().epoch());
+            case VmState.Pairing s when !isLive(s.runRight()) -> serverLost(s.runRight());
             case VmState.Pairing s ->
                     new VmInput.Reserved(
                             s.candidate(),
                             s.candidate().equals(ALPHA) ? Samples.I2 : Samples.I1,
                             s.vm().epoch().next());
-            case VmState.Copying s when !lives(s.primary()) -> lost(s.primary());
-            case VmState.Copying s when !lives(s.secondary()) -> lost(s.secondary());
-            case VmState.Copying s -> new VmInput.LockstepSeen(s.primary(), s.secondary());
-            case VmState.Lockstep s when !lives(s.primary()) -> lost(s.primary());
-            case VmState.Lockstep s when !lives(s.secondary()) -> lost(s.secondary());
+            case VmState.Syncing s when !isLive(s.primary()) -> serverLost(s.primary());
+            case VmState.Syncing s when !isLive(s.secondary()) -> serverLost(s.secondary());
+            case VmState.Syncing s -> new VmInput.SyncConfirmed(s.primary(), s.secondary());
+            case VmState.Lockstep s when !isLive(s.primary()) -> serverLost(s.primary());
+            case VmState.Lockstep s when !isLive(s.secondary()) -> serverLost(s.secondary());
             case VmState.Lockstep _ -> new VmInput.Tick();
-            case VmState.Waiting s -> new VmInput.BackOffOver(s.vm().epoch());
+            case VmState.Waiting s -> new VmInput.BackOffElapsed(s.vm().epoch());
             case VmState.Placing s ->
                     new VmInput.Reserved(
                             s.candidate(),
                             s.candidate().equals(ALPHA) ? Samples.I2 : Samples.I1,
                             s.vm().epoch().next());
-            case VmState.Starting s -> new VmInput.ReplicaStarted(s.right(), "", List.of());
+            case VmState.Starting s -> new VmInput.ReplicaStarted(s.runRight(), "", List.of());
             case VmState.GoingSolo s -> new VmInput.SoloDone(s.winner(), s.loser(), List.of());
             case VmState.Stopping s ->
-                    new VmInput.ReplicaGone(s.right(), VmInput.Cause.STOPPED, "");
+                    new VmInput.ReplicaGone(s.runRight(), VmInput.Cause.STOPPED, "");
             case VmState.FailingOver s ->
-                    new VmInput.FenceProved(s.lost().server(), s.lost().incarnation(), PROOF);
-            case VmState.BackingOff s -> new VmInput.BackOffOver(s.last().epoch());
+                    new VmInput.FenceProved(s.lostReplica().server(), s.lostReplica().incarnation(), PROOF);
+            case VmState.BackingOff s -> new VmInput.BackOffElapsed(s.lastRunRight().epoch());
         };
     }
 
-    private static boolean lives(RunRight right) {
-        return Candidates.lives(Samples.BOTH.view(), right);
+    private static boolean isLive(RunRight runRight) {
+        return ServerEligibility.isIncarnationLive(Samples.BOTH_UP.view(), runRight);
     }
 
-    private static VmInput lost(RunRight right) {
-        return new VmInput.ServerLost(right.server(), right.incarnation(), List.of());
+    private static VmInput serverLost(RunRight runRight) {
+        return new VmInput.ServerLost(runRight.server(), runRight.incarnation(), List.of());
     }
 
-    private static Context anyView(RandomGenerator random) {
+    private static VmDecisionContext randomContext(RandomGenerator random) {
         return switch (random.nextInt(9)) {
-            case 8 -> Samples.EMPTYING_BETA;
-            case 4 -> Samples.EMPTYING_ALPHA;
-            case 5 -> Samples.RESTARTING_ALPHA;
-            case 0 -> Samples.NOBODY;
-            case 1 -> Samples.ONLY_BETA;
-            case 2 -> Samples.DISARMED;
-            case 3 -> Samples.CROWDED;
-            default -> Samples.BOTH;
+            case 8 -> Samples.EVACUATING_BETA;
+            case 4 -> Samples.EVACUATING_ALPHA;
+            case 5 -> Samples.EVACUATING_ALPHA_WITH_RESTART;
+            case 0 -> Samples.NO_SERVERS;
+            case 1 -> Samples.ONLY_BETA_UP;
+            case 2 -> Samples.FAILOVER_DISARMED;
+            case 3 -> Samples.BETA_MEMORY_CLAIMED;
+            default -> Samples.BOTH_UP;
         };
     }
 
     /** About half of the inputs are what the state waits for; the others are late or strange. */
-    private static VmInput anyVmInput(RandomGenerator random, VmState state, VmSpec spec) {
-        var epoch = new Epoch(Math.max(0, VmLife.last(state).value() + random.nextInt(3) - 1));
+    private static VmInput randomVmInput(RandomGenerator random, VmState state, VmSpec spec) {
+        var epoch = new Epoch(Math.max(0, VmStateMachine.lastEpoch(state).value() + random.nextInt(3) - 1));
         var server = SERVERS.get(random.nextInt(2));
         var incarnation = new Incarnation(1 + random.nextInt(3));
         if (spec.isMirrored() && random.nextInt(3) == 0) {
-            return anyPairInput(random, state);
+            return randomPairInput(random, state);
         }
-        var right =
+        var runRight =
                 (random.nextInt(3) == 0
-                                ? Rights.secondary(state)
-                                        .or(() -> copy(state))
-                                        .or(() -> Rights.right(state))
-                                : Rights.right(state))
+                                ? RunRights.secondary(state)
+                                        .or(() -> mirrorOf(state))
+                                        .or(() -> RunRights.current(state))
+                                : RunRights.current(state))
                         .filter(_ -> random.nextInt(4) > 0)
                         .orElse(new RunRight(WEB, epoch, server, incarnation));
         var cause = VmInput.Cause.values()[random.nextInt(4)];
@@ -373,36 +373,36 @@ class WalkTest {
             case 4 -> new VmInput.Delete(random.nextInt(4) == 0);
             case 5 -> new VmInput.Reserved(server, incarnation, epoch);
             case 6 -> new VmInput.ReservationRefused(server, epoch, "full");
-            case 7 -> new VmInput.ReplicaStarted(right, "", List.of(new VmInput.Timing("t", 1)));
+            case 7 -> new VmInput.ReplicaStarted(runRight, "", List.of(new VmInput.Timing("t", 1)));
             case 8 ->
                     new VmInput.ReplicaStartFailed(
-                            right, "why", random.nextBoolean(), random.nextBoolean());
-            case 9, 10 -> new VmInput.ReplicaGone(right, cause, "detail");
-            case 11 -> new VmInput.GuestPanicked(right);
-            case 12 -> new VmInput.DiskFailed(right, "root", "why");
-            case 13 -> new VmInput.ReplicaSeen(right);
-            case 14 -> new VmInput.ServerLost(right.server(), right.incarnation(), List.of());
-            case 15 -> new VmInput.FenceProved(right.server(), right.incarnation(), PROOF);
-            case 16 -> new VmInput.BackOffOver(epoch);
-            case 17 -> new VmInput.Settled(VmLife.last(state));
+                            runRight, "why", random.nextBoolean(), random.nextBoolean());
+            case 9, 10 -> new VmInput.ReplicaGone(runRight, cause, "detail");
+            case 11 -> new VmInput.GuestPanicked(runRight);
+            case 12 -> new VmInput.DiskFailed(runRight, "root", "why");
+            case 13 -> new VmInput.ReplicaSeen(runRight);
+            case 14 -> new VmInput.ServerLost(runRight.server(), runRight.incarnation(), List.of());
+            case 15 -> new VmInput.FenceProved(runRight.server(), runRight.incarnation(), PROOF);
+            case 16 -> new VmInput.BackOffElapsed(epoch);
+            case 17 -> new VmInput.Stabilized(VmStateMachine.lastEpoch(state));
             case 18 -> new VmInput.Tick();
-            case 19 -> new VmInput.Insist(VmLife.last(state));
+            case 19 -> new VmInput.PriorityWaitElapsed(VmStateMachine.lastEpoch(state));
             case 20 ->
                     random.nextInt(8) == 0
-                            ? new VmInput.GuestSwitchedOff(right)
-                            : new VmInput.TroubleSeen(
-                                    right,
+                            ? new VmInput.LockstepGuestPoweredOff(runRight)
+                            : new VmInput.GuestHealthReported(
+                                    runRight,
                                     Optional.of("no room").filter(_ -> random.nextBoolean()));
-            default -> random.nextInt(3) == 0 ? answer(state) : next(state);
+            default -> random.nextInt(3) == 0 ? nextHealthyInput(state) : awaitedInput(state);
         };
     }
 
-    private static VmInput anyChange(RandomGenerator random, VmState state, VmSpec spec) {
+    private static VmInput randomSpecChange(RandomGenerator random, VmState state, VmSpec spec) {
         if (state instanceof VmState.Present present) {
-            var now = present.vm().spec();
-            int memory = random.nextBoolean() ? now.memoryMiB() : MEMORY * (1 + random.nextInt(2));
-            return new VmInput.Change(
-                    now.withMemoryMiB(memory)
+            var currentSpec = present.vm().spec();
+            int memoryMiB = random.nextBoolean() ? currentSpec.memoryMiB() : MEMORY_MIB * (1 + random.nextInt(2));
+            return new VmInput.ChangeSpec(
+                    currentSpec.withMemoryMiB(memoryMiB)
                             .withDisks(spec.disks())
                             .withPriority(random.nextInt(3)));
         }
@@ -410,156 +410,156 @@ class WalkTest {
                 spec,
                 random.nextBoolean(),
                 Optional.empty(),
-                new VmInput.Left(WEB, ((VmState.Absent) state).remains()));
+                new VmInput.AvailableDisks(WEB, ((VmState.Absent) state).orphanedDisks()));
     }
 
-    private static Optional<RunRight> copy(VmState state) {
+    private static Optional<RunRight> mirrorOf(VmState state) {
         return state instanceof VmState.Present present ? present.vm().mirror() : Optional.empty();
     }
 
-    private static VmInput anyPairInput(RandomGenerator random, VmState state) {
+    private static VmInput randomPairInput(RandomGenerator random, VmState state) {
         var primary =
-                Rights.right(state)
+                RunRights.current(state)
                         .filter(_ -> random.nextInt(8) > 0)
-                        .orElse(new RunRight(WEB, VmLife.last(state), ALPHA, Samples.I2));
+                        .orElse(new RunRight(WEB, VmStateMachine.lastEpoch(state), ALPHA, Samples.I2));
         var secondary =
-                Rights.secondary(state)
+                RunRights.secondary(state)
                         .filter(_ -> random.nextInt(8) > 0)
-                        .orElse(new RunRight(WEB, VmLife.last(state), BETA, Samples.I1));
+                        .orElse(new RunRight(WEB, VmStateMachine.lastEpoch(state), BETA, Samples.I1));
         if (primary.equals(secondary)) {
             return new VmInput.Tick();
         }
-        boolean first = random.nextBoolean();
+        boolean coinFlip = random.nextBoolean();
         return switch (random.nextInt(17)) {
             case 16 -> new VmInput.HandOver(primary, secondary, true);
-            case 14 -> new VmInput.PairRaised(primary, secondary, List.of());
-            case 15 -> new VmInput.RaiseOverdue(secondary.epoch());
-            case 0 -> new VmInput.Protect(dev.belay.model.Level.RESTART);
-            case 1, 2 -> new VmInput.Protect(dev.belay.model.Level.SYSTEM);
-            case 3 -> first ? new VmInput.Switchover() : new VmInput.Move(secondary.server());
+            case 14 -> new VmInput.SyncCompleted(primary, secondary, List.of());
+            case 15 -> new VmInput.SyncTimedOut(secondary.epoch());
+            case 0 -> new VmInput.SetProtectionLevel(dev.belay.model.ProtectionLevel.RESTART);
+            case 1, 2 -> new VmInput.SetProtectionLevel(dev.belay.model.ProtectionLevel.SYSTEM);
+            case 3 -> coinFlip ? new VmInput.Switchover() : new VmInput.Migrate(secondary.server());
             case 4 -> new VmInput.SecondaryReady(secondary, Samples.PAIR_ADDRESS);
             case 5 ->
-                    new VmInput.RaiseAdvanced(
+                    new VmInput.SyncAdvanced(
                             primary,
                             secondary,
-                            CopyStage.values()[random.nextInt(CopyStage.values().length)],
+                            SyncStage.values()[random.nextInt(SyncStage.values().length)],
                             random.nextInt(101));
-            case 6 -> new VmInput.RaiseFailed(primary, secondary, "why");
+            case 6 -> new VmInput.SyncFailed(primary, secondary, "why");
             case 7 ->
-                    new VmInput.PartnerLost(
-                            first ? primary : secondary, first ? secondary : primary, "why");
-            case 8 -> new VmInput.ReplicaHung(first ? primary : secondary, "why");
+                    new VmInput.PeerLost(
+                            coinFlip ? primary : secondary, coinFlip ? secondary : primary, "why");
+            case 8 -> new VmInput.ReplicaHung(coinFlip ? primary : secondary, "why");
             case 9 ->
                     new VmInput.SoloDone(
-                            first ? primary : secondary, first ? secondary : primary, List.of());
-            case 10 -> new VmInput.Settled(secondary.epoch());
-            default -> random.nextInt(3) == 0 ? answer(state) : next(state);
+                            coinFlip ? primary : secondary, coinFlip ? secondary : primary, List.of());
+            case 10 -> new VmInput.Stabilized(secondary.epoch());
+            default -> random.nextInt(3) == 0 ? nextHealthyInput(state) : awaitedInput(state);
         };
     }
 
-    private static void walkServer(long seed, TreeSet<String> taken) {
+    private static void walkServer(long seed, TreeSet<String> transitions) {
         var random = RandomGeneratorFactory.of("L64X128MixRandom").create(seed);
         var history = new ArrayList<ServerEvent>();
-        ServerState state = ServerHistory.NEW;
-        for (int step = 0; step <= STEPS; step++) {
-            var held = ServerRules.incarnation(state);
+        ServerState state = ServerEventApplier.INITIAL_STATE;
+        for (int step = 0; step <= RANDOM_STEPS; step++) {
+            var current = ServerDecisionInvariants.incarnation(state);
             var input =
-                    step < STEPS
-                            ? anyServerInput(random, state, held)
+                    step < RANDOM_STEPS
+                            ? randomServerInput(random, state, current)
                             : new ServerInput.Join(
-                                    "boot-z", 4096, held, true, Samples.TERMS, Optional.empty());
-            if (ServerLife.decide(ALPHA, state, AT, input)
+                                    "boot-z", 4096, current, true, Samples.LEASE_TERMS, Optional.empty());
+            if (ServerStateMachine.decide(ALPHA, state, AT, input)
                     instanceof Accepted<ServerEvent, ServerAction> accepted) {
-                ServerRules.check(state, input, accepted);
+                ServerDecisionInvariants.check(state, input, accepted);
                 for (var event : accepted.events()) {
-                    var next = ServerHistory.apply(state, event);
-                    taken.add(
+                    var next = ServerEventApplier.apply(state, event);
+                    transitions.add(
                             "%s -%s-> %s"
                                     .formatted(
-                                            Samples.name(state),
-                                            Samples.name(event),
-                                            Samples.name(next)));
+                                            Samples.typeName(state),
+                                            Samples.typeName(event),
+                                            Samples.typeName(next)));
                     state = next;
                 }
                 history.addAll(accepted.events());
             }
         }
         assertThat(state).isInstanceOf(ServerState.Live.class);
-        assertThat(afterAll(ServerHistory.NEW, history)).isEqualTo(state);
+        assertThat(applyServerEvents(ServerEventApplier.INITIAL_STATE, history)).isEqualTo(state);
     }
 
-    private static Optional<Qemu> anyQemu(RandomGenerator random) {
+    private static Optional<QemuInfo> randomQemu(RandomGenerator random) {
         return random.nextInt(4) > 0
                 ? Optional.empty()
                 : Optional.of(random.nextBoolean() ? Samples.QEMU : Samples.OTHER_QEMU);
     }
 
-    private static ServerInput anyServerInput(
-            RandomGenerator random, ServerState state, Incarnation held) {
-        var incarnation = new Incarnation(Math.max(0, held.value() + random.nextInt(3) / 2 - 1));
-        var nowOrStale = random.nextInt(3) > 0 ? held : incarnation;
+    private static ServerInput randomServerInput(
+            RandomGenerator random, ServerState state, Incarnation current) {
+        var previousOrCurrent = new Incarnation(Math.max(0, current.value() + random.nextInt(3) / 2 - 1));
+        var currentOrStale = random.nextInt(3) > 0 ? current : previousOrCurrent;
         var epoch = new Epoch(1 + random.nextInt(3));
         return switch (random.nextInt(9)) {
             case 0, 1 ->
                     new ServerInput.Join(
                             "boot-" + random.nextInt(3),
                             4096 + 1024 * random.nextInt(2),
-                            nowOrStale,
+                            currentOrStale,
                             random.nextBoolean(),
-                            random.nextBoolean() ? Samples.TERMS : Samples.LONGER_TERMS,
-                            anyQemu(random));
+                            random.nextBoolean() ? Samples.LEASE_TERMS : Samples.LONGER_LEASE_TERMS,
+                            randomQemu(random));
             case 2 ->
                     new ServerInput.Lost(
-                            nowOrStale,
+                            currentOrStale,
                             List.of(),
                             1 + random.nextInt(2),
                             2,
                             random.nextInt(4) > 0,
                             false,
-                            ServerInput.Haste.values()[random.nextInt(3)],
+                            ServerInput.FencingMode.values()[random.nextInt(3)],
                             1 + random.nextInt(2));
             case 3 ->
-                    new ServerInput.LeaseWaited(
-                            nowOrStale,
+                    new ServerInput.LeaseExpired(
+                            currentOrStale,
                             random.nextInt(3),
                             "waited",
                             random.nextInt(3) == 0
                                     ? Optional.empty()
                                     : Optional.of(
                                             new ServerInput.Lost(
-                                                    nowOrStale,
+                                                    currentOrStale,
                                                     List.of(),
                                                     1 + random.nextInt(2),
                                                     2,
                                                     random.nextInt(4) > 0,
                                                     false,
-                                                    ServerInput.Haste.WAITED_OUT,
+                                                    ServerInput.FencingMode.AFTER_LEASE_EXPIRY,
                                                     1)));
-            case 4 -> new ServerInput.AgentAnswered(nowOrStale, random.nextBoolean(), "agent");
-            case 5 -> new ServerInput.Reserve(WEB, epoch, MEMORY * (1 + random.nextInt(6)));
+            case 4 -> new ServerInput.FenceAgentFinished(currentOrStale, random.nextBoolean(), "agent");
+            case 5 -> new ServerInput.Reserve(WEB, epoch, MEMORY_MIB * (1 + random.nextInt(6)));
             case 6 -> new ServerInput.Release(WEB, epoch);
-            case 7 -> anyCalmInput(random, state, nowOrStale);
-            default -> new ServerInput.AskStanding(WEB, nowOrStale);
+            case 7 -> randomStatusOrOperatorInput(random, state, currentOrStale);
+            default -> new ServerInput.QueryIncarnationStatus(WEB, currentOrStale);
         };
     }
 
-    private static ServerInput anyCalmInput(
+    private static ServerInput randomStatusOrOperatorInput(
             RandomGenerator random, ServerState state, Incarnation incarnation) {
-        long losses = state instanceof ServerState.Known known ? known.losses().count() : 0;
+        long failureCount = state instanceof ServerState.Registered registered ? registered.failures().count() : 0;
         return switch (random.nextInt(20)) {
             case 16, 17 -> new ServerInput.BeginMaintenance(random.nextBoolean());
             case 18, 19 -> new ServerInput.EndMaintenance();
             case 0 -> new ServerInput.EndQuarantine();
             case 1 -> new ServerInput.CooledDown(incarnation);
-            case 2, 3, 4 -> new ServerInput.LossAged(losses - random.nextInt(3));
-            case 5, 6 -> new ServerInput.Heard(incarnation);
-            case 7 -> new ServerInput.Leaves(incarnation);
+            case 2, 3, 4 -> new ServerInput.FailureExpired(failureCount - random.nextInt(3));
+            case 5, 6 -> new ServerInput.Responded(incarnation);
+            case 7 -> new ServerInput.SignedOff(incarnation);
             case 10 ->
-                    new ServerInput.LacksTold(
+                    new ServerInput.MissingPrerequisitesReported(
                             incarnation,
                             random.nextBoolean() ? Map.of() : Map.of(Samples.WEB, "no bridge"));
             case 8, 9 ->
-                    new ServerInput.ComponentsTold(
+                    new ServerInput.ComponentsReported(
                             incarnation,
                             random.nextBoolean() ? List.of() : List.of(Samples.NO_CARRIER));
             default -> new ServerInput.ConfirmOff(incarnation, random.nextBoolean());

@@ -22,16 +22,16 @@ class ClusterEntityTest {
             ActorTestKit.create(
                     ConfigFactory.parseString("pekko.loglevel = WARNING")
                             .withFallback(EventSourcedBehaviorTestKit.config()));
-    private static final AtomicInteger NUMBER = new AtomicInteger();
+    private static final AtomicInteger ENTITY_COUNTER = new AtomicInteger();
 
-    private volatile Optional<Duration> counted = Optional.empty();
+    private volatile Optional<Duration> remainingDisarmTime = Optional.empty();
 
     private final EventSourcedBehaviorTestKit<ClusterEntity.Message, ClusterEvent, ClusterState>
             cluster =
                     EventSourcedBehaviorTestKit.create(
                             KIT.system(),
                             ClusterEntity.create(
-                                    "cluster-" + NUMBER.incrementAndGet(), _ -> counted),
+                                    "cluster-" + ENTITY_COUNTER.incrementAndGet(), _ -> remainingDisarmTime),
                             EventSourcedBehaviorTestKit.disabledSerializationSettings());
 
     @AfterAll
@@ -45,8 +45,8 @@ class ClusterEntityTest {
                 .reply();
     }
 
-    private static ClusterInput.Disarm disarm(Duration length) {
-        return new ClusterInput.Disarm(length, "ada", "new switch");
+    private static ClusterInput.Disarm disarm(Duration duration) {
+        return new ClusterInput.Disarm(duration, "ada", "new switch");
     }
 
     private void awaitArmed() {
@@ -57,25 +57,25 @@ class ClusterEntityTest {
     }
 
     @Test
-    void itArmsItselfWhenTheTimeIsOver() {
+    void rearmsWhenDisarmPeriodExpires() {
         assertThat(ask(disarm(Duration.ofSeconds(1))))
                 .isInstanceOfSatisfying(
                         Reply.Done.class,
-                        done -> assertThat(((ClusterState) done.state()).disarming()).isPresent());
+                        done -> assertThat(((ClusterState) done.state()).disarmPeriod()).isPresent());
         awaitArmed();
     }
 
     @Test
-    void aNewProcessCountsTheTimeToItsEnd() {
+    void rearmsAfterEntityRestart() {
         ask(disarm(Duration.ofSeconds(1)));
         cluster.restart();
         awaitArmed();
     }
 
     @Test
-    void anotherNodeGoesOnCountingWhateverItsClockSays() {
+    void restartedEntityUsesCountdownInsteadOfWallClock() {
         ask(disarm(Duration.ofHours(1)));
-        counted = Optional.of(Duration.ofMillis(200));
+        remainingDisarmTime = Optional.of(Duration.ofMillis(200));
 
         cluster.restart();
 
@@ -83,7 +83,7 @@ class ClusterEntityTest {
     }
 
     @Test
-    void anOperatorEndsItEarlierAndTooLongATimeIsRefused() {
+    void allowsEarlyRearmAndRejectsExcessiveDuration() {
         ask(disarm(Duration.ofHours(1)));
         ask(new ClusterInput.Arm());
         assertThat(cluster.getState()).isInstanceOf(ClusterState.Armed.class);

@@ -7,13 +7,13 @@ import org.junit.jupiter.api.Test;
 
 class LeaseTermsTest {
     @Test
-    void whoWaitsForThoseThatLiveByAWordWaitsLongerThanAnyIsKept() {
-        assertThat(LeaseTerms.outliveWait(Duration.ofMillis(3250))).isGreaterThan(LeaseTerms.KEPT);
+    void waitIsLongerThanNodeRestartGracePeriod() {
+        assertThat(LeaseTerms.vouchExpiryWait(Duration.ofMillis(3250))).isGreaterThan(LeaseTerms.NODE_RESTART_GRACE);
     }
 
     @Test
-    void andNeverShorterThanTheLongestLease() {
-        var longer = LeaseTerms.KEPT.plusSeconds(10);
-        assertThat(LeaseTerms.outliveWait(longer)).isEqualTo(longer);
+    void waitIsAtLeastAsLongAsLongestLease() {
+        var longestLease = LeaseTerms.NODE_RESTART_GRACE.plusSeconds(10);
+        assertThat(LeaseTerms.vouchExpiryWait(longestLease)).isEqualTo(longestLease);
     }
 }

@@ -15,11 +15,11 @@ class NativeDigestTest {
         new Random(1).nextBytes(data);
         for (var algorithm : List.of("SHA-1", "SHA-256", "SHA-512")) {
             var digest = NativeDigest.of(algorithm);
-            var expected = MessageDigest.getInstance(algorithm);
+            var jdkDigest = MessageDigest.getInstance(algorithm);
             for (int length : List.of(0, 1, 65_536, 199_993)) {
                 digest.update(data, 7, length);
-                expected.update(data, 7, length);
-                assertThat(digest.digest()).isEqualTo(expected.digest());
+                jdkDigest.update(data, 7, length);
+                assertThat(digest.digest()).isEqualTo(jdkDigest.digest());
             }
         }
     }

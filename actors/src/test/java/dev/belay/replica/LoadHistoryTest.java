@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 class LoadHistoryTest {
     private final LoadHistory history = new LoadHistory();
 
-    private void read(long second, boolean withVm, long freeBytes) {
+    private void addReading(long second, boolean withVm, long freeBytes) {
         var counters =
                 new LoadHistory.Counters(
                         1, second / 4.0, 5, second, 2 * second, 3 * second, 4 * second);
@@ -28,34 +28,34 @@ class LoadHistoryTest {
     }
 
     @Test
-    void totalsBecomeRates() {
-        read(0, true, 500);
-        read(10, true, 500);
+    void convertsCumulativeCountersToRates() {
+        addReading(0, true, 500);
+        addReading(10, true, 500);
 
-        assertThat(history.of(Optional.of(WEB), false))
+        assertThat(history.samples(Optional.of(WEB), false))
                 .containsExactly(
                         new LoadSample(AT.getEpochSecond() + 10, 25, 5, 1, 2, 3, 4, 500, 1000));
     }
 
     @Test
-    void onlyAnHourAndADayAreKept() {
+    void keepsDetailedSamplesForOneHourAndCoarseSamplesForOneDay() {
         for (long second = 0; second < 3 * 86_400; second += 10) {
-            read(second, second < 3600, 500);
+            addReading(second, second < 3600, 500);
         }
 
-        assertThat(history.of(Optional.empty(), false)).hasSize(360);
-        assertThat(history.of(Optional.empty(), true))
+        assertThat(history.samples(Optional.empty(), false)).hasSize(360);
+        assertThat(history.samples(Optional.empty(), true))
                 .hasSize(288)
                 .allMatch(sample -> sample.cpuPercent() == 25);
-        assertThat(history.of(Optional.of(WEB), true)).isEmpty();
+        assertThat(history.samples(Optional.of(WEB), true)).isEmpty();
     }
 
     @Test
-    void lessThanATenthOfFreeSpaceNeedsAttention() {
-        read(0, false, 100);
-        assertThat(history.lowDiskSpace(ALPHA)).isEmpty();
-        read(10, false, 99);
-        assertThat(history.lowDiskSpace(ALPHA).orElseThrow().urgency())
+    void freeSpaceBelowTenPercentNeedsAttention() {
+        addReading(0, false, 100);
+        assertThat(history.lowDiskSpaceConcern(ALPHA)).isEmpty();
+        addReading(10, false, 99);
+        assertThat(history.lowDiskSpaceConcern(ALPHA).orElseThrow().urgency())
                 .isEqualTo(Concern.Urgency.SOON);
     }
 }

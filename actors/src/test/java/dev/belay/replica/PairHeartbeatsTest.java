@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.cluster.LeaseAuthority;
-import dev.belay.cluster.LeaseKeeper;
-import dev.belay.cluster.TakenOut;
-import dev.belay.decision.replica.ReplicaState.Bonded;
+import dev.belay.cluster.LeaseRenewer;
+import dev.belay.cluster.SelfDowned;
+import dev.belay.decision.replica.ReplicaState.ActivePair;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
@@ -28,295 +28,295 @@ import org.junit.jupiter.api.Test;
 
 class PairHeartbeatsTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
-    private static final RunRight OWN = right(7, "alpha");
-    private static final RunRight PARTNER = right(8, "beta");
-    private static final Duration LENGTH = Duration.ofSeconds(3);
-    private static final LeaseKeeper LEASE =
-            new LeaseKeeper(
-                    OWN.server(),
+    private static final RunRight LOCAL = runRight(7, "alpha");
+    private static final RunRight PEER = runRight(8, "beta");
+    private static final Duration LEASE_DURATION = Duration.ofSeconds(3);
+    private static final LeaseRenewer LEASE_RENEWER =
+            new LeaseRenewer(
+                    LOCAL.server(),
                     (_, _) -> CompletableFuture.completedFuture(LeaseAuthority.Verdict.GRANTED),
                     System::nanoTime,
-                    LENGTH,
-                    LENGTH,
+                    LEASE_DURATION,
+                    LEASE_DURATION,
                     (_, _) -> {});
-    private final List<RunRight> beats = new CopyOnWriteArrayList<>();
-    private final List<RunRight> hearing = new CopyOnWriteArrayList<>();
-    private final List<RunRight> questions = new CopyOnWriteArrayList<>();
-    private final List<RunRight> resting = new CopyOnWriteArrayList<>();
-    private final List<PairHeartbeats.Vouches> vouched = new CopyOnWriteArrayList<>();
-    private final FakePairWork work = new FakePairWork();
-    private final List<ReplicaEvent> lost = new CopyOnWriteArrayList<>();
-    private final AtomicBoolean bothHear = new AtomicBoolean();
+    private final List<RunRight> unconnectedHeartbeats = new CopyOnWriteArrayList<>();
+    private final List<RunRight> connectedHeartbeats = new CopyOnWriteArrayList<>();
+    private final List<RunRight> vouchRequests = new CopyOnWriteArrayList<>();
+    private final List<RunRight> restartNotices = new CopyOnWriteArrayList<>();
+    private final List<PairHeartbeats.VouchGranted> vouchGrants = new CopyOnWriteArrayList<>();
+    private final FakePairOperations operations = new FakePairOperations();
+    private final List<ReplicaEvent> peerLostEvents = new CopyOnWriteArrayList<>();
+    private final AtomicBoolean connected = new AtomicBoolean();
 
     @BeforeAll
-    static void begin() {
-        LEASE.hold(OWN.incarnation());
+    static void setUp() {
+        LEASE_RENEWER.setIncarnation(LOCAL.incarnation());
     }
 
     @AfterAll
-    static void end() {
-        LEASE.close();
+    static void tearDown() {
+        LEASE_RENEWER.close();
         KIT.shutdownTestKit();
     }
 
-    private static RunRight right(long epoch, String server) {
+    private static RunRight runRight(long epoch, String server) {
         return new RunRight(
                 new VmName("web"), new Epoch(epoch), new ServerName(server), new Incarnation(1));
     }
 
-    private ActorRef<PairHeartbeats.Message> heartbeats(Duration limit) {
+    private ActorRef<PairHeartbeats.Message> spawnHeartbeats(Duration timeout) {
         return KIT.spawn(
-                PairHeartbeats.create(limit, LEASE, work, (_, word) -> sent(word), lost::add));
+                PairHeartbeats.create(timeout, LEASE_RENEWER, operations, (_, message) -> recordSent(message), peerLostEvents::add));
     }
 
-    private void sent(PairHeartbeats.Message word) {
-        switch (word) {
-            case PairHeartbeats.Heard(var from, _, var hears) ->
-                    (hears ? hearing : beats).add(from);
-            case PairHeartbeats.Asks(var from, _, _) -> questions.add(from);
-            case PairHeartbeats.Rests(var from, _) -> resting.add(from);
-            case PairHeartbeats.Vouches vouches -> vouched.add(vouches);
-            default -> throw new AssertionError("This is for nobody else: " + word);
+    private void recordSent(PairHeartbeats.Message message) {
+        switch (message) {
+            case PairHeartbeats.Heartbeat(var from, _, var receivesPeer) ->
+                    (receivesPeer ? connectedHeartbeats : unconnectedHeartbeats).add(from);
+            case PairHeartbeats.VouchRequest(var from, _, _) -> vouchRequests.add(from);
+            case PairHeartbeats.PeerRestarting(var from, _) -> restartNotices.add(from);
+            case PairHeartbeats.VouchGranted grant -> vouchGrants.add(grant);
+            default -> throw new AssertionError("This is for nobody else: " + message);
         }
     }
 
     @Test
-    void aHalfVouchesForItsPartnerWhileItsServerHoldsTheIncarnation() {
-        var heartbeats = heartbeats(Duration.ofSeconds(30));
-        work.vouches = true;
-        var other = new RunRight(OWN.vm(), OWN.epoch(), OWN.server(), new Incarnation(2));
-        heartbeats.tell(new PairHeartbeats.Asks(PARTNER, other, 4));
-        heartbeats.tell(new PairHeartbeats.Asks(PARTNER, OWN, 5));
-        await().atMost(Duration.ofSeconds(60)).until(() -> !vouched.isEmpty());
-        assertThat(vouched).containsExactly(new PairHeartbeats.Vouches(OWN, PARTNER, 5));
+    void ignoresVouchRequestForOtherServerIncarnation() {
+        var heartbeats = spawnHeartbeats(Duration.ofSeconds(30));
+        operations.vouchingEnabled = true;
+        var otherIncarnation = new RunRight(LOCAL.vm(), LOCAL.epoch(), LOCAL.server(), new Incarnation(2));
+        heartbeats.tell(new PairHeartbeats.VouchRequest(PEER, otherIncarnation, 4));
+        heartbeats.tell(new PairHeartbeats.VouchRequest(PEER, LOCAL, 5));
+        await().atMost(Duration.ofSeconds(60)).until(() -> !vouchGrants.isEmpty());
+        assertThat(vouchGrants).containsExactly(new PairHeartbeats.VouchGranted(LOCAL, PEER, 5));
     }
 
     @Test
-    void aHalfThatDoesNotVouchSaysNothing() {
-        var heartbeats = heartbeats(Duration.ofSeconds(30));
-        heartbeats.tell(new PairHeartbeats.Asks(PARTNER, OWN, 5));
-        heartbeats.tell(new PairHeartbeats.Vouches(PARTNER, OWN, 5));
-        await().atMost(Duration.ofSeconds(60)).until(() -> !work.extended.isEmpty());
-        assertThat(vouched).isEmpty();
+    void ignoresVouchRequestWhenVouchingIsDisabled() {
+        var heartbeats = spawnHeartbeats(Duration.ofSeconds(30));
+        heartbeats.tell(new PairHeartbeats.VouchRequest(PEER, LOCAL, 5));
+        heartbeats.tell(new PairHeartbeats.VouchGranted(PEER, LOCAL, 5));
+        await().atMost(Duration.ofSeconds(60)).until(() -> !operations.extendedDeadlines.isEmpty());
+        assertThat(vouchGrants).isEmpty();
     }
 
     /** From when it asked, however late the answer comes (safety.md 8, 14). */
     @Test
-    void aHalfLivesByItsPartnersWordForALeaseFromWhenItAsked() {
-        var heartbeats = heartbeats(Duration.ofSeconds(30));
-        var other = new RunRight(OWN.vm(), OWN.epoch(), OWN.server(), new Incarnation(2));
-        heartbeats.tell(new PairHeartbeats.Vouches(PARTNER, other, 4));
-        heartbeats.tell(new PairHeartbeats.Vouches(PARTNER, OWN, 5));
-        await().atMost(Duration.ofSeconds(60)).until(() -> !work.extended.isEmpty());
-        assertThat(work.extended).isEqualTo(Map.of(OWN, 5 + LENGTH.toNanos()));
+    void vouchExtendsDeadlineToRequestTimePlusLeaseDuration() {
+        var heartbeats = spawnHeartbeats(Duration.ofSeconds(30));
+        var otherIncarnation = new RunRight(LOCAL.vm(), LOCAL.epoch(), LOCAL.server(), new Incarnation(2));
+        heartbeats.tell(new PairHeartbeats.VouchGranted(PEER, otherIncarnation, 4));
+        heartbeats.tell(new PairHeartbeats.VouchGranted(PEER, LOCAL, 5));
+        await().atMost(Duration.ofSeconds(60)).until(() -> !operations.extendedDeadlines.isEmpty());
+        assertThat(operations.extendedDeadlines).isEqualTo(Map.of(LOCAL, 5 + LEASE_DURATION.toNanos()));
     }
 
     /** Nodes between which the wire was just mended connect late. */
     @Test
-    void theFirstWordMayTakeItsTime() {
-        var heartbeats = heartbeats(Duration.ofMillis(300));
-        heartbeats.tell(new PairHeartbeats.Hold(new Bonded(OWN, PARTNER, true), true));
-        await().atMost(Duration.ofSeconds(30)).until(() -> beats.size() > 20);
-        assertThat(lost).isEmpty();
-        heartbeats.tell(new PairHeartbeats.Heard(PARTNER, OWN, true));
-        await().atMost(Duration.ofSeconds(30)).until(() -> !lost.isEmpty());
-        assertThat(hearing).contains(OWN);
+    void allowsExtraTimeForFirstHeartbeat() {
+        var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
+        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
+        await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.size() > 20);
+        assertThat(peerLostEvents).isEmpty();
+        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
+        await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
+        assertThat(connectedHeartbeats).contains(LOCAL);
     }
 
     /** It may have been parted from the other one, and have to be quiet. */
     @Test
-    void oneThatWasFoundRunningBearsNoLongerSilenceThanEver() {
-        var heartbeats = heartbeats(Duration.ofMillis(300));
-        var raised = right(9, "alpha");
-        heartbeats.tell(new PairHeartbeats.Hold(new Bonded(raised, right(10, "beta"), true), true));
+    void allowsNoExtraTimeAfterLocalNodeRestart() {
+        var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
+        var newlySynced = runRight(9, "alpha");
+        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(newlySynced, runRight(10, "beta"), true), true));
         // Were both alike, the one that is held longer would tell first.
-        await().atMost(Duration.ofSeconds(30)).until(() -> beats.size() > 2);
-        heartbeats.tell(new PairHeartbeats.Hold(new Bonded(OWN, PARTNER, true), false));
-        await().atMost(Duration.ofSeconds(30)).until(() -> !lost.isEmpty());
-        assertThat(lost).extracting(ReplicaEvent::right).containsExactly(OWN);
+        await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.size() > 2);
+        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
+        await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
+        assertThat(peerLostEvents).extracting(ReplicaEvent::runRight).containsExactly(LOCAL);
     }
 
     /** Both do so when a partition heals, not quite at the same time. */
     @Test
-    void oneWhoseNodeStartsAnewIsWaitedForLikeANewOne() {
-        var heartbeats = heartbeats(Duration.ofMillis(300));
-        heartbeats.tell(new PairHeartbeats.Hold(new Bonded(OWN, PARTNER, true), false));
-        heartbeats.tell(new PairHeartbeats.Heard(PARTNER, OWN, true));
-        heartbeats.tell(new PairHeartbeats.Rests(PARTNER, OWN));
-        await().atMost(Duration.ofSeconds(30)).until(() -> beats.size() > 20);
-        assertThat(lost).isEmpty();
-        heartbeats.tell(new PairHeartbeats.Heard(PARTNER, OWN, true));
-        await().atMost(Duration.ofSeconds(30)).until(() -> !lost.isEmpty());
+    void restartingPeerGetsExtraTime() {
+        var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
+        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
+        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
+        heartbeats.tell(new PairHeartbeats.PeerRestarting(PEER, LOCAL));
+        await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.size() > 20);
+        assertThat(peerLostEvents).isEmpty();
+        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
+        await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
     }
 
     /** It has heard it, so it does not wait to be spoken to: that may never come. */
     @Test
-    void oneThatFollowsDoesNotWaitForEverEither() {
-        var heartbeats = heartbeats(Duration.ofMillis(60));
-        heartbeats.tell(new PairHeartbeats.Hold(new Bonded(OWN, PARTNER, false), true));
-        heartbeats.tell(new PairHeartbeats.Heard(PARTNER, OWN, true));
-        heartbeats.tell(new PairHeartbeats.Rests(PARTNER, OWN));
-        await().atMost(Duration.ofSeconds(30)).until(() -> beats.contains(OWN));
-        await().atMost(Duration.ofSeconds(30)).until(() -> !lost.isEmpty());
+    void secondaryEventuallyReportsRestartingPeerAsLost() {
+        var heartbeats = spawnHeartbeats(Duration.ofMillis(60));
+        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
+        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
+        heartbeats.tell(new PairHeartbeats.PeerRestarting(PEER, LOCAL));
+        await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.contains(LOCAL));
+        await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
     }
 
     @Test
-    void oneOfAnotherPairThatRestsChangesNothing() {
-        var heartbeats = heartbeats(Duration.ofMillis(300));
-        heartbeats.tell(new PairHeartbeats.Hold(new Bonded(OWN, PARTNER, true), false));
-        heartbeats.tell(new PairHeartbeats.Heard(PARTNER, OWN, true));
-        heartbeats.tell(new PairHeartbeats.Rests(right(5, "beta"), OWN));
-        await().atMost(Duration.ofSeconds(30)).until(() -> !lost.isEmpty());
+    void ignoresRestartNoticeFromAnotherPair() {
+        var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
+        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
+        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
+        heartbeats.tell(new PairHeartbeats.PeerRestarting(runRight(5, "beta"), LOCAL));
+        await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
         // One that rested would be borne for more. After a moment without a processor beats come at
         // once that should have come meanwhile.
-        assertThat(beats.size()).isLessThan(80);
+        assertThat(unconnectedHeartbeats.size()).isLessThan(80);
     }
 
     @Test
-    void theOthersAreToldThatThisNodeStartsAnewAndHearNothingAfterThat() {
-        var heartbeats = heartbeats(Duration.ofMillis(60));
-        heartbeats.tell(new PairHeartbeats.Hold(new Bonded(OWN, PARTNER, true), true));
-        heartbeats.tell(new PairHeartbeats.Heard(PARTNER, OWN, true));
+    void announcesRestartAndStopsHeartbeatsWhenDowned() {
+        var heartbeats = spawnHeartbeats(Duration.ofMillis(60));
+        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
+        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         await().atMost(Duration.ofSeconds(30))
                 .until(() -> {
                     // Whoever listens does so a moment after it was made.
-                    Adapter.toClassic(KIT.system()).eventStream().publish(new TakenOut());
-                    return resting.contains(OWN);
+                    Adapter.toClassic(KIT.system()).eventStream().publish(new SelfDowned());
+                    return restartNotices.contains(LOCAL);
                 });
-        int said = hearing.size();
-        int announced = lost.size();
+        int heartbeatsBefore = connectedHeartbeats.size();
+        int eventsBefore = peerLostEvents.size();
         // One of another pair looks all the while; what was said last may let go of it, too.
-        var other = new Bonded(right(9, "alpha"), right(10, "beta"), true);
+        var otherPair = new ActivePair(runRight(9, "alpha"), runRight(10, "beta"), true);
         await().atMost(Duration.ofSeconds(30))
                 .until(() -> {
-                    heartbeats.tell(new PairHeartbeats.Hold(other, true));
-                    return lost.size() > announced;
+                    heartbeats.tell(new PairHeartbeats.StartMonitoring(otherPair, true));
+                    return peerLostEvents.size() > eventsBefore;
                 });
-        assertThat(hearing).hasSize(said);
-        assertThat(resting).containsOnlyOnce(OWN);
+        assertThat(connectedHeartbeats).hasSize(heartbeatsBefore);
+        assertThat(restartNotices).containsOnlyOnce(LOCAL);
     }
 
     @Test
-    void oneThatLeadsDoesNotWaitForTheFirstWordForEver() {
-        heartbeats(Duration.ofMillis(30))
-                .tell(new PairHeartbeats.Hold(new Bonded(OWN, PARTNER, true), true));
-        await().atMost(Duration.ofSeconds(30)).until(() -> !lost.isEmpty());
+    void primaryTimesOutWaitingForFirstHeartbeat() {
+        spawnHeartbeats(Duration.ofMillis(30))
+                .tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
+        await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
     }
 
     @Test
-    void whoWaitsUntilBothHearIsToldWhenTheOtherOneSaysSoToo() {
-        var heartbeats = heartbeats(Duration.ofSeconds(30));
-        heartbeats.tell(new PairHeartbeats.Hold(new Bonded(OWN, PARTNER, false), true));
-        heartbeats.tell(new PairHeartbeats.WhenBothHear(OWN, PARTNER, () -> bothHear.set(true)));
-        heartbeats.tell(new PairHeartbeats.Heard(PARTNER, OWN, false));
-        await().atMost(Duration.ofSeconds(30)).until(() -> hearing.contains(OWN));
-        assertThat(bothHear).isFalse();
-        heartbeats.tell(new PairHeartbeats.Heard(PARTNER, OWN, true));
-        await().atMost(Duration.ofSeconds(30)).untilTrue(bothHear);
+    void runsCallbackOnceHeartbeatsFlowInBothDirections() {
+        var heartbeats = spawnHeartbeats(Duration.ofSeconds(30));
+        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
+        heartbeats.tell(new PairHeartbeats.RunWhenConnected(LOCAL, PEER, () -> connected.set(true)));
+        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, false));
+        await().atMost(Duration.ofSeconds(30)).until(() -> connectedHeartbeats.contains(LOCAL));
+        assertThat(connected).isFalse();
+        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
+        await().atMost(Duration.ofSeconds(30)).untilTrue(connected);
     }
 
     @Test
-    void whoWaitsLateIsToldAtOnce() {
-        var heartbeats = heartbeats(Duration.ofSeconds(30));
-        heartbeats.tell(new PairHeartbeats.Hold(new Bonded(OWN, PARTNER, false), true));
-        heartbeats.tell(new PairHeartbeats.Heard(PARTNER, OWN, true));
-        heartbeats.tell(new PairHeartbeats.WhenBothHear(OWN, PARTNER, () -> bothHear.set(true)));
-        await().atMost(Duration.ofSeconds(30)).untilTrue(bothHear);
+    void runsCallbackImmediatelyWhenAlreadyConnected() {
+        var heartbeats = spawnHeartbeats(Duration.ofSeconds(30));
+        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
+        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
+        heartbeats.tell(new PairHeartbeats.RunWhenConnected(LOCAL, PEER, () -> connected.set(true)));
+        await().atMost(Duration.ofSeconds(30)).untilTrue(connected);
     }
 
     @Test
-    void oneThatLeadsSpeaksFirstAndTellsOfSilenceOnce() {
-        var heartbeats = heartbeats(Duration.ofMillis(300));
-        heartbeats.tell(new PairHeartbeats.Hold(new Bonded(OWN, PARTNER, true), true));
-        await().atMost(Duration.ofSeconds(30)).until(() -> !beats.isEmpty());
-        heartbeats.tell(new PairHeartbeats.Heard(PARTNER, OWN, true));
-        await().atMost(Duration.ofSeconds(30)).until(() -> !lost.isEmpty());
-        int before = hearing.size();
-        await().atMost(Duration.ofSeconds(30)).until(() -> hearing.size() > before + 20);
-        assertThat(lost)
+    void primarySendsFirstAndReportsPeerLossOnce() {
+        var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
+        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
+        await().atMost(Duration.ofSeconds(30)).until(() -> !unconnectedHeartbeats.isEmpty());
+        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
+        await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
+        int heartbeatsBefore = connectedHeartbeats.size();
+        await().atMost(Duration.ofSeconds(30)).until(() -> connectedHeartbeats.size() > heartbeatsBefore + 20);
+        assertThat(peerLostEvents)
                 .singleElement()
                 .isInstanceOfSatisfying(
-                        ReplicaEvent.PartnerLost.class,
+                        ReplicaEvent.PeerLost.class,
                         event -> {
-                            assertThat(event.right()).isEqualTo(OWN);
-                            assertThat(event.partner()).isEqualTo(PARTNER);
+                            assertThat(event.runRight()).isEqualTo(LOCAL);
+                            assertThat(event.peer()).isEqualTo(PEER);
                         });
     }
 
     @Test
-    void oneThatFollowsIsMuteUntilItIsSpokenTo() {
-        var heartbeats = heartbeats(Duration.ofMillis(300));
-        heartbeats.tell(new PairHeartbeats.Hold(new Bonded(OWN, PARTNER, false), true));
+    void secondarySendsNothingUntilFirstHeartbeatArrives() {
+        var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
+        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
         // One of another pair looks all the while.
-        var other = right(9, "alpha");
-        heartbeats.tell(new PairHeartbeats.Hold(new Bonded(other, right(10, "beta"), true), true));
-        await().atMost(Duration.ofSeconds(30)).until(() -> beats.size() > 20);
-        assertThat(beats).doesNotContain(OWN);
-        assertThat(lost).noneMatch(event -> event.right().equals(OWN));
-        heartbeats.tell(new PairHeartbeats.Heard(PARTNER, OWN, false));
-        await().atMost(Duration.ofSeconds(30)).until(() -> hearing.contains(OWN));
+        var otherReplica = runRight(9, "alpha");
+        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(otherReplica, runRight(10, "beta"), true), true));
+        await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.size() > 20);
+        assertThat(unconnectedHeartbeats).doesNotContain(LOCAL);
+        assertThat(peerLostEvents).noneMatch(event -> event.runRight().equals(LOCAL));
+        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, false));
+        await().atMost(Duration.ofSeconds(30)).until(() -> connectedHeartbeats.contains(LOCAL));
     }
 
     /** When two lose each other and both live, that one shall go on. */
     @Test
-    void oneThatLeadsBearsLessSilence() {
-        var heartbeats = heartbeats(Duration.ofMillis(300));
-        var leads = new Bonded(OWN, PARTNER, true);
-        var follows = new Bonded(right(9, "alpha"), right(10, "beta"), false);
-        for (var bond : List.of(leads, follows)) {
-            heartbeats.tell(new PairHeartbeats.Hold(bond, false));
-            heartbeats.tell(new PairHeartbeats.Heard(bond.partner(), bond.own(), true));
+    void primaryHasShorterTimeoutThanSecondary() {
+        var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
+        var asPrimary = new ActivePair(LOCAL, PEER, true);
+        var asSecondary = new ActivePair(runRight(9, "alpha"), runRight(10, "beta"), false);
+        for (var pair : List.of(asPrimary, asSecondary)) {
+            heartbeats.tell(new PairHeartbeats.StartMonitoring(pair, false));
+            heartbeats.tell(new PairHeartbeats.Heartbeat(pair.peer(), pair.local(), true));
         }
-        await().atMost(Duration.ofSeconds(30)).until(() -> lost.size() == 2);
-        assertThat(lost)
+        await().atMost(Duration.ofSeconds(30)).until(() -> peerLostEvents.size() == 2);
+        assertThat(peerLostEvents)
                 .containsExactlyInAnyOrder(
-                        new ReplicaEvent.PartnerLost(
-                                leads.own(), leads.partner(), "no heartbeat for 300 ms"),
-                        new ReplicaEvent.PartnerLost(
-                                follows.own(), follows.partner(), "no heartbeat for 350 ms"));
+                        new ReplicaEvent.PeerLost(
+                                asPrimary.local(), asPrimary.peer(), "no heartbeat for 300 ms"),
+                        new ReplicaEvent.PeerLost(
+                                asSecondary.local(), asSecondary.peer(), "no heartbeat for 350 ms"));
     }
 
     /** Its server can send but not hear, so it misses its partner long before it is missed. */
     @Test
-    void oneThatHearsNoQuorumEitherClaimsAfterItsPartner() {
-        var limit = Duration.ofSeconds(1);
-        var asked = new AtomicInteger();
-        try (var unanswered =
-                new LeaseKeeper(
-                        OWN.server(),
+    void replicaWithoutQuorumReportsLossLaterThanItsPeer() {
+        var timeout = Duration.ofSeconds(1);
+        var renewalRequests = new AtomicInteger();
+        try (var renewerWithoutQuorum =
+                new LeaseRenewer(
+                        LOCAL.server(),
                         (_, _) -> {
-                            asked.incrementAndGet();
+                            renewalRequests.incrementAndGet();
                             return new CompletableFuture<>();
                         },
                         System::nanoTime,
-                        LENGTH,
-                        LENGTH,
+                        LEASE_DURATION,
+                        LEASE_DURATION,
                         (_, _) -> {})) {
-            unanswered.hold(OWN.incarnation());
-            KIT.spawn(PairHeartbeats.create(limit, unanswered, work, (_, _) -> {}, lost::add))
-                    .tell(new PairHeartbeats.Hold(new Bonded(OWN, PARTNER, true), false));
-            await().atMost(Duration.ofSeconds(30)).until(() -> asked.get() > 1 || !lost.isEmpty());
+            renewerWithoutQuorum.setIncarnation(LOCAL.incarnation());
+            KIT.spawn(PairHeartbeats.create(timeout, renewerWithoutQuorum, operations, (_, _) -> {}, peerLostEvents::add))
+                    .tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
+            await().atMost(Duration.ofSeconds(30)).until(() -> renewalRequests.get() > 1 || !peerLostEvents.isEmpty());
 
-            heartbeats(Duration.ofMillis(60))
-                    .tell(new PairHeartbeats.Hold(new Bonded(PARTNER, OWN, true), false));
+            spawnHeartbeats(Duration.ofMillis(60))
+                    .tell(new PairHeartbeats.StartMonitoring(new ActivePair(PEER, LOCAL, true), false));
 
-            await().atMost(Duration.ofSeconds(30)).until(() -> lost.size() == 2);
-            assertThat(lost).extracting(ReplicaEvent::right).containsExactly(PARTNER, OWN);
+            await().atMost(Duration.ofSeconds(30)).until(() -> peerLostEvents.size() == 2);
+            assertThat(peerLostEvents).extracting(ReplicaEvent::runRight).containsExactly(PEER, LOCAL);
         }
     }
 
     @Test
-    void whatIsLetGoIsForgotten() {
-        var heartbeats = heartbeats(Duration.ofMillis(60));
-        heartbeats.tell(new PairHeartbeats.Hold(new Bonded(OWN, PARTNER, true), true));
-        await().atMost(Duration.ofSeconds(30)).until(() -> beats.contains(OWN));
-        heartbeats.tell(new PairHeartbeats.LetGo(OWN));
-        var other = right(9, "alpha");
-        heartbeats.tell(new PairHeartbeats.Hold(new Bonded(other, right(10, "beta"), true), true));
+    void stopsHeartbeatsWhenMonitoringStops() {
+        var heartbeats = spawnHeartbeats(Duration.ofMillis(60));
+        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
+        await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.contains(LOCAL));
+        heartbeats.tell(new PairHeartbeats.StopMonitoring(LOCAL));
+        var otherReplica = runRight(9, "alpha");
+        heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(otherReplica, runRight(10, "beta"), true), true));
         await().atMost(Duration.ofSeconds(30))
-                .until(() -> lost.stream().anyMatch(event -> event.right().equals(other)));
-        beats.clear();
-        await().atMost(Duration.ofSeconds(30)).until(() -> beats.size() > 10);
-        assertThat(beats).doesNotContain(OWN);
+                .until(() -> peerLostEvents.stream().anyMatch(event -> event.runRight().equals(otherReplica)));
+        unconnectedHeartbeats.clear();
+        await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.size() > 10);
+        assertThat(unconnectedHeartbeats).doesNotContain(LOCAL);
     }
 }

@@ -21,22 +21,22 @@ import org.junit.jupiter.api.Test;
 class ComponentActorTest {
     private static final ActorTestKit KIT =
             ActorTestKit.create(ConfigFactory.parseString("pekko.loglevel = OFF"));
-    private static final List<Component> WELL =
+    private static final List<Component> HEALTHY =
             List.of(new Component(Kind.DISK, "/srv", Health.HEALTHY, ""));
 
-    private static final Duration QUICK = Duration.ofMillis(10);
+    private static final Duration FAST_POLL_INTERVAL = Duration.ofMillis(10);
 
     /** A sensor that is late for four looks has not answered, and a busy machine makes it late. */
-    private static final Duration CALM = Duration.ofMillis(250);
+    private static final Duration SLOW_POLL_INTERVAL = Duration.ofMillis(250);
 
-    private final BlockingQueue<List<Component>> told = new LinkedBlockingQueue<>();
+    private final BlockingQueue<List<Component>> reports = new LinkedBlockingQueue<>();
 
     @AfterAll
     static void stop() {
         KIT.shutdownTestKit();
     }
 
-    private record Fake(List<Component> known, Duration pause, Supplier<List<Component>> eyes)
+    private record FakeSensor(List<Component> knownComponents, Duration pollInterval, Supplier<List<Component>> readings)
             implements Sensor {
         @Override
         public String name() {
@@ -44,115 +44,115 @@ class ComponentActorTest {
         }
 
         @Override
-        public List<Component> look() {
-            return eyes.get();
+        public List<Component> poll() {
+            return readings.get();
         }
     }
 
-    private void watch(Duration pause, Supplier<List<Component>> eyes) {
+    private void startActor(Duration pollInterval, Supplier<List<Component>> readings) {
         KIT.spawn(
                 ComponentActor.create(
-                        new Fake(List.of(), pause, eyes), Duration.ofHours(1), told::add));
+                        new FakeSensor(List.of(), pollInterval, readings), Duration.ofHours(1), reports::add));
     }
 
-    private List<Component> next() throws InterruptedException {
-        var next = told.poll(60, TimeUnit.SECONDS);
-        assertThat(next).isNotNull();
-        return next;
+    private List<Component> nextReport() throws InterruptedException {
+        var report = reports.poll(60, TimeUnit.SECONDS);
+        assertThat(report).isNotNull();
+        return report;
     }
 
     @Test
-    void onlyChangesAreTold() throws InterruptedException {
-        var looks = new CountDownLatch(5);
-        watch(
-                CALM,
+    void reportsOnlyChanges() throws InterruptedException {
+        var polls = new CountDownLatch(5);
+        startActor(
+                SLOW_POLL_INTERVAL,
                 () -> {
-                    looks.countDown();
-                    return WELL;
+                    polls.countDown();
+                    return HEALTHY;
                 });
-        assertThat(looks.await(60, TimeUnit.SECONDS)).isTrue();
-        assertThat(next()).isEqualTo(WELL);
-        assertThat(told).isEmpty();
+        assertThat(polls.await(60, TimeUnit.SECONDS)).isTrue();
+        assertThat(nextReport()).isEqualTo(HEALTHY);
+        assertThat(reports).isEmpty();
     }
 
     @Test
-    void aDiskThatHangsFromTheFirstLookOnHasFailed() throws InterruptedException {
-        var over = new CountDownLatch(1);
-        var unseen = new Component(Kind.DISK, "/srv", Health.UNKNOWN, "it has not answered yet");
+    void diskThatHangsOnFirstPollIsReportedAsFailed() throws InterruptedException {
+        var release = new CountDownLatch(1);
+        var unknownDisk = new Component(Kind.DISK, "/srv", Health.UNKNOWN, "it has not answered yet");
         KIT.spawn(
                 ComponentActor.create(
-                        new Fake(
-                                List.of(unseen),
-                                QUICK,
+                        new FakeSensor(
+                                List.of(unknownDisk),
+                                FAST_POLL_INTERVAL,
                                 () -> {
-                                    await(over);
-                                    return WELL;
+                                    await(release);
+                                    return HEALTHY;
                                 }),
                         Duration.ofHours(1),
-                        told::add));
-        while (next().getFirst().health() != Health.FAILED) {
+                        reports::add));
+        while (nextReport().getFirst().health() != Health.FAILED) {
             // It is told to be unknown before.
         }
-        over.countDown();
+        release.countDown();
     }
 
     @Test
-    void aLookThatHangsIsAReading() throws InterruptedException {
-        var first = new CountDownLatch(1);
-        var mended = new CountDownLatch(1);
-        watch(
-                QUICK,
+    void hangingPollIsReportedAsFailureUntilItReturns() throws InterruptedException {
+        var firstPoll = new CountDownLatch(1);
+        var recovered = new CountDownLatch(1);
+        startActor(
+                FAST_POLL_INTERVAL,
                 () -> {
-                    if (first.getCount() == 0) {
-                        await(mended);
+                    if (firstPoll.getCount() == 0) {
+                        await(recovered);
                     }
-                    first.countDown();
-                    return WELL;
+                    firstPoll.countDown();
+                    return HEALTHY;
                 });
-        assertThat(next()).isEqualTo(WELL);
-        assertThat(next()).extracting(Component::health).containsExactly(Health.FAILED);
-        mended.countDown();
-        assertThat(next()).isEqualTo(WELL);
+        assertThat(nextReport()).isEqualTo(HEALTHY);
+        assertThat(nextReport()).extracting(Component::health).containsExactly(Health.FAILED);
+        recovered.countDown();
+        assertThat(nextReport()).isEqualTo(HEALTHY);
     }
 
     /** As on a busy machine, while another one looks many times. */
     @Test
-    void aFirstLookThatTakesLongIsWaitedFor() throws InterruptedException {
-        var looks = new CountDownLatch(20);
-        watch(
-                QUICK,
+    void waitsForSlowFirstPoll() throws InterruptedException {
+        var polls = new CountDownLatch(20);
+        startActor(
+                FAST_POLL_INTERVAL,
                 () -> {
-                    await(looks);
-                    return WELL;
+                    await(polls);
+                    return HEALTHY;
                 });
         KIT.spawn(
                 ComponentActor.create(
-                        new Fake(
+                        new FakeSensor(
                                 List.of(),
-                                QUICK,
+                                FAST_POLL_INTERVAL,
                                 () -> {
-                                    looks.countDown();
-                                    return WELL;
+                                    polls.countDown();
+                                    return HEALTHY;
                                 }),
                         Duration.ofHours(1),
                         _ -> {}));
-        assertThat(next()).isEqualTo(WELL);
+        assertThat(nextReport()).isEqualTo(HEALTHY);
     }
 
     @Test
-    void aSensorThatFailsSeesNothing() throws InterruptedException {
-        var first = new CountDownLatch(1);
-        watch(
-                CALM,
+    void sensorExceptionIsReportedAsUnknownHealth() throws InterruptedException {
+        var firstPoll = new CountDownLatch(1);
+        startActor(
+                SLOW_POLL_INTERVAL,
                 () -> {
-                    if (first.getCount() == 0) {
+                    if (firstPoll.getCount() == 0) {
                         throw new IllegalStateException("broken");
                     }
-                    first.countDown();
-                    return WELL;
+                    firstPoll.countDown();
+                    return HEALTHY;
                 });
-        assertThat(next()).isEqualTo(WELL);
-        assertThat(next()).extracting(Component::health).containsExactly(Health.UNKNOWN);
+        assertThat(nextReport()).isEqualTo(HEALTHY);
+        assertThat(nextReport()).extracting(Component::health).containsExactly(Health.UNKNOWN);
     }
 
     private static void await(CountDownLatch latch) {

@@ -20,69 +20,69 @@ import org.junit.jupiter.api.Test;
 class DrillActorTest {
     private static final ActorTestKit KIT =
             ActorTestKit.create(ConfigFactory.parseString("pekko.loglevel = OFF"));
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(60);
 
-    private final TestProbe<DrillActor.Consent> asker = KIT.createTestProbe();
+    private final TestProbe<DrillActor.Consent> probe = KIT.createTestProbe();
     private final FakeIsolation isolation = new FakeIsolation();
-    private final ActorRef<DrillActor.Message> drills = KIT.spawn(DrillActor.create(isolation));
+    private final ActorRef<DrillActor.Message> drillActor = KIT.spawn(DrillActor.create(isolation));
 
     @AfterAll
     static void stop() {
         KIT.shutdownTestKit();
     }
 
-    private static final class FakeIsolation implements Isolation {
-        private volatile Optional<String> obstacle = Optional.empty();
-        private final BlockingQueue<Duration> cuts = new LinkedBlockingQueue<>();
+    private static final class FakeIsolation implements NetworkIsolation {
+        private volatile Optional<String> missingPrerequisite = Optional.empty();
+        private final BlockingQueue<Duration> isolations = new LinkedBlockingQueue<>();
 
         @Override
-        public CompletionStage<Optional<String>> obstacle() {
-            return CompletableFuture.completedFuture(obstacle);
+        public CompletionStage<Optional<String>> checkPrerequisites() {
+            return CompletableFuture.completedFuture(missingPrerequisite);
         }
 
         @Override
-        public CompletionStage<Void> cutOff(Duration length) {
-            cuts.add(length);
+        public CompletionStage<Void> isolate(Duration duration) {
+            isolations.add(duration);
             return CompletableFuture.completedFuture(null);
         }
 
         @Override
-        public CompletionStage<Void> tidy() {
+        public CompletionStage<Void> cleanUp() {
             return CompletableFuture.completedFuture(null);
         }
     }
 
-    private Optional<String> getReady() {
-        drills.tell(new DrillActor.GetReady(asker.ref()));
-        return asker.receiveMessage(PATIENCE).refusal();
+    private Optional<String> prepare() {
+        drillActor.tell(new DrillActor.Prepare(probe.ref()));
+        return probe.receiveMessage(REPLY_TIMEOUT).refusal();
     }
 
-    private Optional<String> askFree() {
-        drills.tell(new DrillActor.AskFree(asker.ref()));
-        return asker.receiveMessage(PATIENCE).refusal();
-    }
-
-    @Test
-    void oneDrillKeepsOthersAway() throws Exception {
-        assertThat(askFree()).isEmpty();
-        assertThat(getReady()).isEmpty();
-        assertThat(askFree()).as("whoever wants another server").isPresent();
-        assertThat(getReady()).as("whoever wants this one, too").isPresent();
-
-        drills.tell(new DrillActor.CutOff());
-
-        assertThat(isolation.cuts.poll(60, TimeUnit.SECONDS)).isEqualTo(DrillActor.LENGTH);
-        assertThat(askFree()).isPresent();
+    private Optional<String> checkIdle() {
+        drillActor.tell(new DrillActor.CheckIdle(probe.ref()));
+        return probe.receiveMessage(REPLY_TIMEOUT).refusal();
     }
 
     @Test
-    void whoeverDidNotGetReadyIsNotCutOff() {
-        drills.tell(new DrillActor.CutOff());
-        isolation.obstacle = Optional.of("there is no nft");
-        assertThat(getReady()).hasValue("there is no nft");
-        drills.tell(new DrillActor.CutOff());
+    void refusesConcurrentDrills() throws Exception {
+        assertThat(checkIdle()).isEmpty();
+        assertThat(prepare()).isEmpty();
+        assertThat(checkIdle()).as("whoever wants another server").isPresent();
+        assertThat(prepare()).as("whoever wants this one, too").isPresent();
 
-        assertThat(askFree()).as("answered after all others").isEmpty();
-        assertThat(isolation.cuts).isEmpty();
+        drillActor.tell(new DrillActor.Isolate());
+
+        assertThat(isolation.isolations.poll(60, TimeUnit.SECONDS)).isEqualTo(DrillActor.ISOLATION_DURATION);
+        assertThat(checkIdle()).isPresent();
+    }
+
+    @Test
+    void doesNotIsolateUnlessPrepared() {
+        drillActor.tell(new DrillActor.Isolate());
+        isolation.missingPrerequisite = Optional.of("there is no nft");
+        assertThat(prepare()).hasValue("there is no nft");
+        drillActor.tell(new DrillActor.Isolate());
+
+        assertThat(checkIdle()).as("answered after all others").isEmpty();
+        assertThat(isolation.isolations).isEmpty();
     }
 }

@@ -30,106 +30,106 @@ class FailoverCheckTest {
     private static final ActorTestKit KIT =
             ActorTestKit.create(ConfigFactory.parseString("pekko.loglevel = OFF"));
     private static final VmName DB = new VmName("db");
-    private static final Candidate WEB = candidate(Samples.WEB);
+    private static final Candidate WEB_CANDIDATE = candidate(Samples.WEB);
 
-    private final BlockingQueue<Map<VmName, String>> told = new LinkedBlockingQueue<>();
-    private final AtomicInteger looks = new AtomicInteger();
-    private volatile List<Candidate> candidates = List.of(WEB);
+    private final BlockingQueue<Map<VmName, String>> reports = new LinkedBlockingQueue<>();
+    private final AtomicInteger checkCount = new AtomicInteger();
+    private volatile List<Candidate> candidates = List.of(WEB_CANDIDATE);
 
     @AfterAll
     static void stop() {
         KIT.shutdownTestKit();
     }
 
-    private static Candidate candidate(VmName name, String... taken) {
-        return new Candidate(Samples.spec(name), List.of(taken));
+    private static Candidate candidate(VmName name, String... diskConflicts) {
+        return new Candidate(Samples.spec(name), List.of(diskConflicts));
     }
 
     private CompletionStage<List<String>> check(VmSpec vm) {
-        looks.incrementAndGet();
+        checkCount.incrementAndGet();
         return CompletableFuture.completedFuture(
                 vm.name().equals(DB) ? List.of("No bridge.", "No kernel.") : List.of());
     }
 
-    private Map<VmName, String> next() throws InterruptedException {
-        var next = told.poll(60, TimeUnit.SECONDS);
-        assertThat(next).isNotNull();
-        return next;
+    private Map<VmName, String> nextReport() throws InterruptedException {
+        var report = reports.poll(60, TimeUnit.SECONDS);
+        assertThat(report).isNotNull();
+        return report;
     }
 
     @Test
-    void whatIsMissingIsToldAtOnceForANewVmAndNothingIsLookedAtTwiceInAMoment()
+    void checksNewVmImmediatelyAndCachesResults()
             throws InterruptedException {
-        var actor = KIT.spawn(FailoverCheck.create(() -> candidates, this::check, told::add));
-        actor.tell(new FailoverCheck.Look());
-        assertThat(next()).isEmpty();
+        var actor = KIT.spawn(FailoverCheck.create(() -> candidates, this::check, reports::add));
+        actor.tell(new FailoverCheck.Tick());
+        assertThat(nextReport()).isEmpty();
 
-        candidates = List.of(WEB, candidate(DB));
-        actor.tell(new FailoverCheck.Look());
-        assertThat(next()).isEqualTo(Map.of(DB, "No bridge. No kernel."));
+        candidates = List.of(WEB_CANDIDATE, candidate(DB));
+        actor.tell(new FailoverCheck.Tick());
+        assertThat(nextReport()).isEqualTo(Map.of(DB, "No bridge. No kernel."));
 
-        actor.tell(new FailoverCheck.Look());
-        candidates = List.of(WEB);
-        actor.tell(new FailoverCheck.Look());
-        assertThat(next()).as("it is gone").isEmpty();
-        assertThat(looks).hasValue(2);
+        actor.tell(new FailoverCheck.Tick());
+        candidates = List.of(WEB_CANDIDATE);
+        actor.tell(new FailoverCheck.Tick());
+        assertThat(nextReport()).as("it is gone").isEmpty();
+        assertThat(checkCount).hasValue(2);
     }
 
     /** Each look lasts longer than its result counts. */
     @Test
-    void storageThatIsAwayHidesNoOtherVm() {
-        var one = new VmName("one");
-        var two = new VmName("two");
-        candidates = List.of(candidate(one), candidate(two), candidate(DB));
-        var seen = new ConcurrentLinkedQueue<VmName>();
+    void hangingCheckDoesNotBlockChecksOfOtherVms() {
+        var firstHanging = new VmName("one");
+        var secondHanging = new VmName("two");
+        candidates = List.of(candidate(firstHanging), candidate(secondHanging), candidate(DB));
+        var checkedVms = new ConcurrentLinkedQueue<VmName>();
         var actor =
                 KIT.spawn(
                         FailoverCheck.create(
                                 () -> candidates,
                                 vm -> {
-                                    seen.add(vm.name());
+                                    checkedVms.add(vm.name());
                                     return vm.name().equals(DB)
                                             ? check(vm)
                                             : new CompletableFuture<>();
                                 },
-                                told::add,
+                                reports::add,
                                 Duration.ofMillis(50),
                                 Duration.ofMillis(200)));
         await().atMost(Duration.ofSeconds(60))
                 .until(() -> {
-                    actor.tell(new FailoverCheck.Look());
-                    return Collections.frequency(seen, DB) >= 3;
+                    actor.tell(new FailoverCheck.Tick());
+                    return Collections.frequency(checkedVms, DB) >= 3;
                 });
-        assertThat(told).anyMatch(lacks -> lacks.keySet().equals(Set.of(one, two, DB)));
-        assertThat(seen).as("each hangs still").containsOnlyOnce(one, two);
+        assertThat(reports).anyMatch(report -> report.keySet().equals(Set.of(firstHanging, secondHanging, DB)));
+        assertThat(checkedVms).as("each hangs still").containsOnlyOnce(firstHanging, secondHanging);
     }
 
     @Test
-    void theCandidatesAreComputedOnceForAllLooks() throws InterruptedException {
-        var computed = new AtomicInteger();
-        var many = IntStream.range(0, 20).mapToObj(k -> candidate(new VmName("vm" + k))).toList();
+    void computesCandidatesOncePerRound() throws InterruptedException {
+        var computeCount = new AtomicInteger();
+        var manyCandidates = IntStream.range(0, 20).mapToObj(k -> candidate(new VmName("vm" + k))).toList();
         KIT.spawn(
                         FailoverCheck.create(
                                 () -> {
-                                    computed.incrementAndGet();
-                                    return many;
+                                    computeCount.incrementAndGet();
+                                    return manyCandidates;
                                 },
                                 this::check,
-                                told::add))
-                .tell(new FailoverCheck.Look());
+                                reports::add))
+                .tell(new FailoverCheck.Tick());
 
-        assertThat(next()).isEmpty();
-        assertThat(looks).hasValue(20);
-        assertThat(computed).hasValue(1);
+        assertThat(nextReport()).isEmpty();
+        assertThat(checkCount).hasValue(20);
+        assertThat(computeCount).hasValue(1);
     }
 
     @Test
-    void whatAnotherVmHasNeedsNoLook() throws InterruptedException {
+    void reportsDiskConflictWithoutRunningCheck() throws InterruptedException {
         candidates = List.of(candidate(DB, "VM 'web' has its disk."));
-        KIT.spawn(FailoverCheck.create(() -> candidates, this::check, told::add))
-                .tell(new FailoverCheck.Look());
+        KIT.spawn(FailoverCheck.create(() -> candidates, this::check, reports::add))
+                .tell(new FailoverCheck.Tick());
 
-        assertThat(next()).isEqualTo(Map.of(DB, "VM 'web' has its disk."));
-        assertThat(looks).hasValue(0);
+        assertThat(nextReport()).isEqualTo(Map.of(DB, "VM 'web' has its disk."));
+        assertThat(checkCount).hasValue(0);
     }
 }

@@ -3,9 +3,9 @@ package dev.belay.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
-import dev.belay.cluster.Membership;
+import dev.belay.cluster.ServerFailureDetector;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.server.Losses;
+import dev.belay.decision.server.FailureHistory;
 import dev.belay.decision.server.ServerAction;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerInput;
@@ -40,7 +40,7 @@ import org.junit.jupiter.api.Test;
 /** The server's shell: what is stored and what is done, and in which order. */
 class ServerEntityTest {
     private static final Incarnation I1 = new Incarnation(1);
-    private static final LeaseTerms TERMS =
+    private static final LeaseTerms DEFAULT_LEASE_TERMS =
             new LeaseTerms(Duration.ofMillis(250), Duration.ofMillis(50), Duration.ofMillis(50));
     private static final VmName WEB = new VmName("web");
 
@@ -51,27 +51,27 @@ class ServerEntityTest {
                             .withFallback(ManualTime.config())
                             .withFallback(EventSourcedBehaviorTestKit.config()));
 
-    private static final AtomicInteger NUMBER = new AtomicInteger();
+    private static final AtomicInteger ENTITY_COUNTER = new AtomicInteger();
 
-    private ServerName name = new ServerName("server-" + NUMBER.incrementAndGet());
-    private final TestProbe<ServerAction> outside = KIT.createTestProbe();
-    private final CompletableFuture<FenceAgent.Result> agent = new CompletableFuture<>();
+    private ServerName name = new ServerName("server-" + ENTITY_COUNTER.incrementAndGet());
+    private final TestProbe<ServerAction> actions = KIT.createTestProbe();
+    private final CompletableFuture<FenceAgent.Result> powerOffResult = new CompletableFuture<>();
     private final List<String> refusals = new CopyOnWriteArrayList<>();
-    private boolean hasAgent;
-    private boolean answers;
-    private LeaseTerms terms = TERMS;
-    private EventSourcedBehaviorTestKit<ServerEntity.Message, ServerEvent, ServerState> server;
+    private boolean hasFenceAgent;
+    private boolean reachable;
+    private LeaseTerms leaseTerms = DEFAULT_LEASE_TERMS;
+    private EventSourcedBehaviorTestKit<ServerEntity.Message, ServerEvent, ServerState> serverEntity;
 
     /** Tells the probe what goes out. */
-    private final class Outside implements ServerSurroundings {
+    private final class FakeEnvironment implements ServerEntityEnvironment {
         private final ActorRef<ServerAction> probe;
 
-        Outside(ActorRef<ServerAction> probe) {
+        FakeEnvironment(ActorRef<ServerAction> probe) {
             this.probe = probe;
         }
 
         @Override
-        public long newest(String persistenceId) {
+        public long lastSequenceNr(String persistenceId) {
             return 0;
         }
 
@@ -86,13 +86,13 @@ class ServerEntityTest {
         }
 
         @Override
-        public CompletionStage<LeaseTerms> agree(LeaseTerms offered, boolean change) {
-            return CompletableFuture.completedFuture(terms);
+        public CompletionStage<LeaseTerms> proposeLeaseTerms(LeaseTerms proposed, boolean change) {
+            return CompletableFuture.completedFuture(leaseTerms);
         }
 
         @Override
-        public void refuse(ServerName server, String why) {
-            refusals.add(why);
+        public void refuseAdmission(ServerName server, String reason) {
+            refusals.add(reason);
         }
 
         @Override
@@ -106,12 +106,12 @@ class ServerEntityTest {
         }
 
         @Override
-        public boolean isFencingInVain(ServerName server) {
+        public boolean hostsOnlyUnreachablePairs(ServerName server) {
             return false;
         }
 
         @Override
-        public boolean holdsHalves(ServerName server) {
+        public boolean hostsLockstepReplicas(ServerName server) {
             return false;
         }
 
@@ -121,8 +121,8 @@ class ServerEntityTest {
         }
 
         @Override
-        public boolean answers(ServerName server) {
-            return answers;
+        public boolean isReachable(ServerName server) {
+            return reachable;
         }
 
         @Override
@@ -130,50 +130,50 @@ class ServerEntityTest {
             return new FenceAgent() {
                 @Override
                 public boolean handles(ServerName server) {
-                    return hasAgent;
+                    return hasFenceAgent;
                 }
 
                 @Override
-                public CompletableFuture<Result> off(ServerName server) {
-                    return agent;
+                public CompletableFuture<Result> powerOff(ServerName server) {
+                    return powerOffResult;
                 }
             };
         }
 
         @Override
-        public void watch(ServerName server, ActorRef<Membership.News> listener) {}
+        public void subscribe(ServerName server, ActorRef<ServerFailureDetector.Notification> listener) {}
 
         @Override
-        public void carryOut(ServerAction action) {
+        public void dispatch(ServerAction action) {
             probe.tell(action);
         }
     }
 
     @BeforeEach
     void spawn() {
-        server =
+        serverEntity =
                 EventSourcedBehaviorTestKit.create(
                         KIT.system(),
-                        ServerEntity.create(name, new Outside(outside.ref())),
+                        ServerEntity.create(name, new FakeEnvironment(actions.ref())),
                         EventSourcedBehaviorTestKit.disabledSerializationSettings());
-        server.runCommand(
+        serverEntity.runCommand(
                 new ServerEntity.Join(
                         new ServerInput.Join(
-                                "boot-a", 4096, Incarnation.NONE, true, terms, Optional.empty()),
+                                "boot-a", 4096, Incarnation.NONE, true, leaseTerms, Optional.empty()),
                         "10.0.0.1",
                         false));
-        outside.expectMessage(
-                new ServerAction.Welcome(
-                        new ServerState.Server(name, I1, "boot-a", 4096, Optional.of(terms))));
-        server.runCommand(new ServerEntity.News(new ServerInput.Reserve(WEB, new Epoch(1), 256)));
-        outside.expectMessage(
-                new ServerAction.TellVm(WEB, new VmInput.Reserved(name, I1, new Epoch(1))));
+        actions.expectMessage(
+                new ServerAction.NotifyAdmitted(
+                        new ServerState.Server(name, I1, "boot-a", 4096, Optional.of(leaseTerms))));
+        serverEntity.runCommand(new ServerEntity.DeliverInput(new ServerInput.Reserve(WEB, new Epoch(1), 256)));
+        actions.expectMessage(
+                new ServerAction.NotifyVm(WEB, new VmInput.Reserved(name, I1, new Epoch(1))));
     }
 
     /** Whatever happens to it does so before its lease is waited out. */
-    private void spawnWithALongLease() {
-        name = new ServerName("server-" + NUMBER.incrementAndGet());
-        terms = new LeaseTerms(Duration.ofMinutes(5), TERMS.renewal(), TERMS.margin());
+    private void spawnWithLongLease() {
+        name = new ServerName("server-" + ENTITY_COUNTER.incrementAndGet());
+        leaseTerms = new LeaseTerms(Duration.ofMinutes(5), DEFAULT_LEASE_TERMS.renewal(), DEFAULT_LEASE_TERMS.margin());
         spawn();
     }
 
@@ -182,57 +182,57 @@ class ServerEntityTest {
         KIT.shutdownTestKit();
     }
 
-    private void passes(Duration time) {
-        server.getState(); // It has dealt with all that came before.
-        ManualTime.get(KIT.system()).timePasses(time);
+    private void advanceTime(Duration duration) {
+        serverEntity.getState(); // It has dealt with all that came before.
+        ManualTime.get(KIT.system()).timePasses(duration);
     }
 
     @Test
-    void theFencingIsStoredBeforeAVmHearsOfIt() {
-        var fenced = server.runCommand(lost());
+    void persistsFencingBeforeNotifyingVms() {
+        var result = serverEntity.runCommand(serverLost());
 
-        assertThat(fenced.event()).isInstanceOf(ServerEvent.ServerFenced.class);
-        outside.expectMessage(
-                new ServerAction.TellVm(WEB, new VmInput.ServerLost(name, I1, List.of())));
-        passes(TERMS.proofWait());
-        assertThat(outside.receiveMessage())
+        assertThat(result.event()).isInstanceOf(ServerEvent.ServerFenced.class);
+        actions.expectMessage(
+                new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(name, I1, List.of())));
+        advanceTime(DEFAULT_LEASE_TERMS.expiryWait());
+        assertThat(actions.receiveMessage())
                 .isInstanceOfSatisfying(
-                        ServerAction.TellVm.class,
-                        told -> assertThat(told.news()).isInstanceOf(VmInput.FenceProved.class));
+                        ServerAction.NotifyVm.class,
+                        action -> assertThat(action.notification()).isInstanceOf(VmInput.FenceProved.class));
     }
 
     @Test
-    void aLeaseIsWaitedOutAfreshAfterARecovery() {
-        server.runCommand(lost());
-        outside.expectMessage(
-                new ServerAction.TellVm(WEB, new VmInput.ServerLost(name, I1, List.of())));
+    void restartsWaitForLeaseExpiryAfterRecovery() {
+        serverEntity.runCommand(serverLost());
+        actions.expectMessage(
+                new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(name, I1, List.of())));
 
-        server.restart();
+        serverEntity.restart();
 
-        outside.expectMessage(
-                new ServerAction.TellVm(WEB, new VmInput.ServerLost(name, I1, List.of())));
-        passes(TERMS.proofWait());
-        assertThat(outside.receiveMessage())
+        actions.expectMessage(
+                new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(name, I1, List.of())));
+        advanceTime(DEFAULT_LEASE_TERMS.expiryWait());
+        assertThat(actions.receiveMessage())
                 .isInstanceOfSatisfying(
-                        ServerAction.TellVm.class,
-                        told -> assertThat(told.news()).isInstanceOf(VmInput.FenceProved.class));
+                        ServerAction.NotifyVm.class,
+                        action -> assertThat(action.notification()).isInstanceOf(VmInput.FenceProved.class));
     }
 
     @Test
-    void anAgentThatHasNotActedYetIsCalledOffWhenTheServerIsBack() {
-        hasAgent = true;
-        spawnWithALongLease();
-        server.runCommand(lost());
-        assertThat(agent).isNotDone();
+    void cancelsPendingPowerOffWhenServerRejoins() {
+        hasFenceAgent = true;
+        spawnWithLongLease();
+        serverEntity.runCommand(serverLost());
+        assertThat(powerOffResult).isNotDone();
 
-        server.runCommand(
+        serverEntity.runCommand(
                 new ServerEntity.Join(
-                        new ServerInput.Join("boot-b", 4096, I1, true, terms, Optional.empty()),
+                        new ServerInput.Join("boot-b", 4096, I1, true, leaseTerms, Optional.empty()),
                         "10.0.0.1",
                         false));
 
-        assertThat(agent).isCancelled();
-        assertThat(server.getState())
+        assertThat(powerOffResult).isCancelled();
+        assertThat(serverEntity.getState())
                 .isInstanceOfSatisfying(
                         ServerState.Live.class,
                         live ->
@@ -241,14 +241,14 @@ class ServerEntityTest {
     }
 
     @Test
-    void aServerWithOtherLeaseTermsIsToldWhatDiffersAndNotAdmitted() {
-        var longer = new LeaseTerms(Duration.ofSeconds(5), TERMS.renewal(), TERMS.margin());
+    void refusesServerWithDifferentLeaseTerms() {
+        var longerTerms = new LeaseTerms(Duration.ofSeconds(5), DEFAULT_LEASE_TERMS.renewal(), DEFAULT_LEASE_TERMS.margin());
 
         var result =
-                server.runCommand(
+                serverEntity.runCommand(
                         new ServerEntity.Join(
                                 new ServerInput.Join(
-                                        "boot-b", 4096, I1, true, longer, Optional.empty()),
+                                        "boot-b", 4096, I1, true, longerTerms, Optional.empty()),
                                 "10.0.0.1",
                                 false));
 
@@ -261,33 +261,33 @@ class ServerEntityTest {
 
     /** The next instance calls it again if it is still needed. */
     @Test
-    void anAgentIsCalledOffWhenTheEntityEnds() {
-        hasAgent = true;
-        spawnWithALongLease();
-        server.runCommand(lost());
-        assertThat(agent).isNotDone();
+    void cancelsPendingPowerOffWhenEntityStops() {
+        hasFenceAgent = true;
+        spawnWithLongLease();
+        serverEntity.runCommand(serverLost());
+        assertThat(powerOffResult).isNotDone();
 
-        server.restart();
+        serverEntity.restart();
 
-        assertThat(agent).isCancelled();
+        assertThat(powerOffResult).isCancelled();
     }
 
     @Test
-    void whatWasMissedOfTheLifeBeforeFencesNobody() {
-        var missed = new Membership.Lost(name, List.of(), 1, 2, false, Duration.ZERO);
+    void ignoresLossReportForEarlierIncarnation() {
+        var lossReport = new ServerFailureDetector.ServerLost(name, List.of(), 1, 2, false, Duration.ZERO);
 
-        var result = server.runCommand(new ServerEntity.Seen(missed, Incarnation.NONE));
+        var result = serverEntity.runCommand(new ServerEntity.LivenessReported(lossReport, Incarnation.NONE));
 
         assertThat(result.hasNoEvents()).isTrue();
-        assertThat(server.runCommand(new ServerEntity.Seen(missed, I1)).events()).isNotEmpty();
+        assertThat(serverEntity.runCommand(new ServerEntity.LivenessReported(lossReport, I1)).events()).isNotEmpty();
     }
 
     @Test
-    void aQuarantineEndsByItselfAndTheTimeIsCountedByATimer() {
-        for (long life = 1; life <= Losses.LIMIT; life++) {
-            var incarnation = new Incarnation(life);
-            server.runCommand(
-                    new ServerEntity.News(
+    void quarantineEndsWhenCooldownTimerFires() {
+        for (long number = 1; number <= FailureHistory.QUARANTINE_THRESHOLD; number++) {
+            var incarnation = new Incarnation(number);
+            serverEntity.runCommand(
+                    new ServerEntity.DeliverInput(
                             new ServerInput.Lost(
                                     incarnation,
                                     List.of(),
@@ -295,36 +295,36 @@ class ServerEntityTest {
                                     2,
                                     true,
                                     false,
-                                    ServerInput.Haste.AT_ONCE,
+                                    ServerInput.FencingMode.AT_ONCE,
                                     1)));
-            server.runCommand(
+            serverEntity.runCommand(
                     new ServerEntity.Join(
                             new ServerInput.Join(
-                                    "boot-" + life,
+                                    "boot-" + number,
                                     4096,
                                     incarnation,
                                     true,
-                                    TERMS,
+                                    DEFAULT_LEASE_TERMS,
                                     Optional.empty()),
                             "10.0.0.1",
                             false));
         }
-        assertThat(((ServerState.Live) server.getState()).losses().quarantined()).isTrue();
-        passes(Duration.ofSeconds(2));
+        assertThat(((ServerState.Live) serverEntity.getState()).failures().quarantined()).isTrue();
+        advanceTime(Duration.ofSeconds(2));
 
         Awaitility.await()
                 .atMost(Duration.ofSeconds(60))
                 .untilAsserted(() ->
-                        assertThat(((ServerState.Live) server.getState()).losses().quarantined())
+                        assertThat(((ServerState.Live) serverEntity.getState()).failures().quarantined())
                                 .isFalse());
     }
 
     @Test
-    void aPersonsWordIsNotTakenOfAServerThatThisNodeSees() {
-        answers = true;
+    void rejectsPowerOffConfirmationForReachableServer() {
+        reachable = true;
 
         var result =
-                server.<Reply<ServerState>>runCommand((ActorRef<Reply<ServerState>> replyTo) ->
+                serverEntity.<Reply<ServerState>>runCommand((ActorRef<Reply<ServerState>> replyTo) ->
                         new ServerEntity.Request(new ServerInput.ConfirmOff(I1, false), replyTo));
 
         assertThat(result.hasNoEvents()).isTrue();
@@ -332,54 +332,54 @@ class ServerEntityTest {
     }
 
     @Test
-    void aSecondNodeOfTheSameNameIsNotAdmitted() {
-        var joined =
-                server.runCommand(
+    void doesNotAdmitSecondNodeWithSameName() {
+        var result =
+                serverEntity.runCommand(
                         new ServerEntity.Join(
                                 new ServerInput.Join(
-                                        "boot-x", 4096, I1, true, TERMS, Optional.empty()),
+                                        "boot-x", 4096, I1, true, DEFAULT_LEASE_TERMS, Optional.empty()),
                                 "10.0.0.9",
                                 false));
 
-        assertThat(joined.hasNoEvents()).isTrue();
+        assertThat(result.hasNoEvents()).isTrue();
     }
 
     /** As when a server with many has died: else the last would wait for a write for each. */
     @Test
-    void whatManyVmsWantMeanwhileIsStoredInOneGo() {
-        var writing = new CountDownLatch(1);
+    void batchesReservationsThatArriveDuringWrite() {
+        var unblockWrites = new CountDownLatch(1);
         var writes = new AtomicInteger();
-        var other = new ServerName("server-" + NUMBER.incrementAndGet());
-        var entity = KIT.spawn(ServerEntity.create(other, new Outside(outside.ref())));
+        var otherServer = new ServerName("server-" + ENTITY_COUNTER.incrementAndGet());
+        var entity = KIT.spawn(ServerEntity.create(otherServer, new FakeEnvironment(actions.ref())));
         entity.tell(
                 new ServerEntity.Join(
                         new ServerInput.Join(
-                                "boot-a", 4096, Incarnation.NONE, true, TERMS, Optional.empty()),
+                                "boot-a", 4096, Incarnation.NONE, true, DEFAULT_LEASE_TERMS, Optional.empty()),
                         "10.0.0.1",
                         false));
-        outside.expectMessageClass(ServerAction.Welcome.class);
+        actions.expectMessageClass(ServerAction.NotifyAdmitted.class);
         var journal = PersistenceTestKit.create(KIT.system());
         journal.withPolicy((id, operation) -> {
-            if (id.endsWith(other.value()) && operation instanceof WriteEvents) {
+            if (id.endsWith(otherServer.value()) && operation instanceof WriteEvents) {
                 writes.incrementAndGet();
-                await(writing);
+                await(unblockWrites);
             }
             return ProcessingSuccess.getInstance();
         });
         try {
             for (int vm = 0; vm < 20; vm++) {
                 entity.tell(
-                        new ServerEntity.News(
+                        new ServerEntity.DeliverInput(
                                 new ServerInput.Reserve(
                                         new VmName("vm-" + vm), new Epoch(1), 100)));
             }
-            writing.countDown();
+            unblockWrites.countDown();
 
             for (int vm = 0; vm < 20; vm++) {
-                outside.expectMessage(
-                        new ServerAction.TellVm(
+                actions.expectMessage(
+                        new ServerAction.NotifyVm(
                                 new VmName("vm-" + vm),
-                                new VmInput.Reserved(other, I1, new Epoch(1))));
+                                new VmInput.Reserved(otherServer, I1, new Epoch(1))));
             }
             assertThat(writes.get()).isBetween(1, 2);
         } finally {
@@ -395,9 +395,9 @@ class ServerEntityTest {
         }
     }
 
-    private ServerEntity.Message lost() {
-        return new ServerEntity.News(
+    private ServerEntity.Message serverLost() {
+        return new ServerEntity.DeliverInput(
                 new ServerInput.Lost(
-                        I1, List.of(), 1, 2, true, false, ServerInput.Haste.AT_ONCE, 1));
+                        I1, List.of(), 1, 2, true, false, ServerInput.FencingMode.AT_ONCE, 1));
     }
 }

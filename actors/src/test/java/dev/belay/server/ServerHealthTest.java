@@ -20,18 +20,18 @@ import org.junit.jupiter.api.Test;
 /** What a server's entity hears of its parts. */
 class ServerHealthTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
-    private static final Map<VmName, String> LACKS = Map.of(Samples.WEB, "there is no such bridge");
+    private static final Map<VmName, String> MISSING_PREREQUISITES = Map.of(Samples.WEB, "there is no such bridge");
 
-    private final List<ServerInput> told = new CopyOnWriteArrayList<>();
-    private final ActorRef<ServerHealth.Message> health =
+    private final List<ServerInput> reports = new CopyOnWriteArrayList<>();
+    private final ActorRef<ServerHealth.Message> healthActor =
             KIT.spawn(
                     ServerHealth.create(
-                            new ServerHealth.Parts(
+                            new ServerHealth.Dependencies(
                                     List.of(),
                                     Duration.ofHours(1),
                                     List::of,
                                     _ -> CompletableFuture.completedFuture(List.of()),
-                                    told::add)));
+                                    reports::add)));
 
     @AfterAll
     static void stop() {
@@ -40,45 +40,45 @@ class ServerHealthTest {
 
     /** It may get lost; but nobody waits for it, as somebody may for what is sick. */
     @Test
-    void thatAllPartsAreWellIsSaidAgainLessAndLess() {
-        int looks = 200;
-        health.tell(new ServerHealth.Serves(Optional.of(Samples.I2)));
-        for (int i = 0; i < looks; i++) {
-            health.tell(new ServerHealth.TellAgain());
+    void repeatsHealthyReportsLessOftenThanUnhealthyReports() {
+        int ticks = 200;
+        healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.I2)));
+        for (int i = 0; i < ticks; i++) {
+            healthActor.tell(new ServerHealth.Tick());
         }
-        heardAll();
-        assertThat(told)
-                .contains(new ServerInput.ComponentsTold(Samples.I2, List.of()))
-                .hasSizeBetween(looks / 10, looks / 2);
+        awaitAllReports();
+        assertThat(reports)
+                .contains(new ServerInput.ComponentsReported(Samples.I2, List.of()))
+                .hasSizeBetween(ticks / 10, ticks / 2);
 
-        told.clear();
-        health.tell(new ServerHealth.Felt("uplinks", List.of(Samples.NO_CARRIER)));
-        for (int i = 0; i < looks; i++) {
-            health.tell(new ServerHealth.TellAgain());
+        reports.clear();
+        healthActor.tell(new ServerHealth.SensorReported("uplinks", List.of(Samples.NO_CARRIER)));
+        for (int i = 0; i < ticks; i++) {
+            healthActor.tell(new ServerHealth.Tick());
         }
-        heardAll();
-        assertThat(told).hasSizeGreaterThan(looks);
+        awaitAllReports();
+        assertThat(reports).hasSizeGreaterThan(ticks);
     }
 
     @Test
-    void aServerThatServesNoIncarnationTellsNothing() {
-        health.tell(new ServerHealth.Felt("uplinks", List.of(Samples.NO_CARRIER)));
-        health.tell(new ServerHealth.Lacks(LACKS));
-        health.tell(new ServerHealth.Serves(Optional.of(Samples.I2)));
-        health.tell(new ServerHealth.Serves(Optional.empty()));
-        health.tell(new ServerHealth.TellAgain());
-        health.tell(new ServerHealth.Serves(Optional.of(Samples.I3)));
-        heardAll();
-        assertThat(told).isEmpty();
+    void reportsNothingWhileServerIsNotAdmitted() {
+        healthActor.tell(new ServerHealth.SensorReported("uplinks", List.of(Samples.NO_CARRIER)));
+        healthActor.tell(new ServerHealth.PrerequisitesChecked(MISSING_PREREQUISITES));
+        healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.I2)));
+        healthActor.tell(new ServerHealth.IncarnationChanged(Optional.empty()));
+        healthActor.tell(new ServerHealth.Tick());
+        healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.I3)));
+        awaitAllReports();
+        assertThat(reports).isEmpty();
     }
 
     /** What is told of a VM comes after all that was told before. */
-    private void heardAll() {
-        var last = new ServerInput.LacksTold(Samples.I3, LACKS);
-        health.tell(new ServerHealth.Serves(Optional.of(Samples.I3)));
-        health.tell(new ServerHealth.Lacks(LACKS));
-        await().atMost(Duration.ofSeconds(60)).until(() -> told.contains(last));
-        told.remove(last);
-        health.tell(new ServerHealth.Serves(Optional.of(Samples.I2)));
+    private void awaitAllReports() {
+        var marker = new ServerInput.MissingPrerequisitesReported(Samples.I3, MISSING_PREREQUISITES);
+        healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.I3)));
+        healthActor.tell(new ServerHealth.PrerequisitesChecked(MISSING_PREREQUISITES));
+        await().atMost(Duration.ofSeconds(60)).until(() -> reports.contains(marker));
+        reports.remove(marker);
+        healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.I2)));
     }
 }

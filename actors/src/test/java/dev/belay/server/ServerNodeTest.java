@@ -5,8 +5,8 @@ import static org.awaitility.Awaitility.await;
 
 import com.typesafe.config.ConfigFactory;
 import dev.belay.cluster.LeaseAuthority.Verdict;
-import dev.belay.cluster.LeaseKeeper;
-import dev.belay.decision.Past;
+import dev.belay.cluster.LeaseRenewer;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.Samples;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
@@ -14,14 +14,14 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
-import dev.belay.replica.FloorFiles;
+import dev.belay.replica.EpochFloorStore;
 import dev.belay.replica.Hypervisor;
 import dev.belay.replica.PairRole;
-import dev.belay.replica.PairWork;
+import dev.belay.replica.PairOperations;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.ReplicaStatus;
 import dev.belay.replica.Replicas;
-import dev.belay.replica.ServerLook;
+import dev.belay.replica.ServerInspector;
 import dev.belay.replica.StopMode;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
@@ -49,20 +49,20 @@ class ServerNodeTest {
             ActorTestKit.create(
                     ConfigFactory.parseString("pekko.loglevel = OFF")
                             .withFallback(ConfigFactory.load()));
-    private static final LeaseTerms TERMS =
+    private static final LeaseTerms LEASE_TERMS =
             new LeaseTerms(Duration.ofSeconds(3), Duration.ofSeconds(1), Duration.ofSeconds(1));
-    private static final String BOOT = "boot";
+    private static final String BOOT_ID = "boot";
 
     /** Of two in lockstep the first. */
-    private static final ReplicaStatus RUNNING =
-            new ReplicaStatus(Samples.RIGHT, true, "", new PairRole.Primary(Samples.SECONDARY));
+    private static final ReplicaStatus RUNNING_PRIMARY =
+            new ReplicaStatus(Samples.ALPHA_REPLICA, true, "", new PairRole.Primary(Samples.BETA_REPLICA));
 
-    @TempDir private Path folder;
-    private final CompletableFuture<Consumer<ReplicaEvent>> observer = new CompletableFuture<>();
-    private final CompletableFuture<Object> asked = new CompletableFuture<>();
-    private final BlockingQueue<VmInput> heard = new LinkedBlockingQueue<>();
-    private final BlockingQueue<RunRight> begun = new LinkedBlockingQueue<>();
-    private final Map<RunRight, CompletableFuture<ReplicaStatus>> ended = new ConcurrentHashMap<>();
+    @TempDir private Path directory;
+    private final CompletableFuture<Consumer<ReplicaEvent>> hypervisorListener = new CompletableFuture<>();
+    private final CompletableFuture<Object> requestedStopMode = new CompletableFuture<>();
+    private final BlockingQueue<VmInput> vmReports = new LinkedBlockingQueue<>();
+    private final BlockingQueue<RunRight> startedReplicas = new LinkedBlockingQueue<>();
+    private final Map<RunRight, CompletableFuture<ReplicaStatus>> startResults = new ConcurrentHashMap<>();
 
     @AfterAll
     static void stop() {
@@ -71,22 +71,22 @@ class ServerNodeTest {
 
     /** Its one guest is asked to power off, and takes its time. */
     @SuppressWarnings("unchecked")
-    private Hypervisor hypervisor() {
-        InvocationHandler answers =
+    private Hypervisor fakeHypervisor() {
+        InvocationHandler handler =
                 (self, method, arguments) ->
                         switch (method.getName()) {
                             case "observe" -> {
-                                observer.complete((Consumer<ReplicaEvent>) arguments[0]);
+                                hypervisorListener.complete((Consumer<ReplicaEvent>) arguments[0]);
                                 yield null;
                             }
-                            case "running" -> List.of(RUNNING);
+                            case "running" -> List.of(RUNNING_PRIMARY);
                             case "trouble" -> Optional.empty();
                             case "start" -> {
-                                begun.add((RunRight) arguments[0]);
-                                yield end((RunRight) arguments[0]);
+                                startedReplicas.add((RunRight) arguments[0]);
+                                yield startResult((RunRight) arguments[0]);
                             }
                             case "stop" -> {
-                                asked.complete(arguments[2]);
+                                requestedStopMode.complete(arguments[2]);
                                 yield new CompletableFuture<>();
                             }
                             case "qemu" -> Optional.empty();
@@ -94,118 +94,118 @@ class ServerNodeTest {
                             default -> method.getReturnType() == boolean.class ? false : null;
                         };
         return new Hypervisor(
-                port(Replicas.class, answers),
-                port(PairWork.class, answers),
-                port(ServerLook.class, answers));
+                proxy(Replicas.class, handler),
+                proxy(PairOperations.class, handler),
+                proxy(ServerInspector.class, handler));
     }
 
-    private static <T> T port(Class<T> type, InvocationHandler answers) {
+    private static <T> T proxy(Class<T> type, InvocationHandler handler) {
         return type.cast(
-                Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, answers));
+                Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler));
     }
 
-    private ServerNode.Parts parts(LeaseKeeper lease) {
-        var file = new IncarnationFile(folder.resolve("incarnation"), TERMS);
-        file.write(new IncarnationFile.Saved(BOOT, Samples.I2, false));
-        return new ServerNode.Parts(
-                hypervisor(),
-                CompletableFuture.completedFuture(List.of(RUNNING)),
-                lease,
+    private ServerNode.Dependencies dependencies(LeaseRenewer leaseRenewer) {
+        var file = new IncarnationFile(directory.resolve("incarnation"), LEASE_TERMS);
+        file.write(new IncarnationFile.Entry(BOOT_ID, Samples.I2, false));
+        return new ServerNode.Dependencies(
+                fakeHypervisor(),
+                CompletableFuture.completedFuture(List.of(RUNNING_PRIMARY)),
+                leaseRenewer,
                 file,
-                new FloorFiles(folder),
-                BOOT,
-                Samples.MEMORY,
+                new EpochFloorStore(directory),
+                BOOT_ID,
+                Samples.MEMORY_MIB,
                 1,
-                TERMS,
+                LEASE_TERMS,
                 _ -> {},
                 _ -> {},
-                (_, news) -> heard.add(news),
+                (_, report) -> vmReports.add(report),
                 _ -> Behaviors.ignore(),
                 Behaviors.ignore(),
                 false);
     }
 
     /** Of the start of that one. */
-    private CompletableFuture<ReplicaStatus> end(RunRight right) {
-        return ended.computeIfAbsent(right, _ -> new CompletableFuture<>());
+    private CompletableFuture<ReplicaStatus> startResult(RunRight runRight) {
+        return startResults.computeIfAbsent(runRight, _ -> new CompletableFuture<>());
     }
 
-    private static LeaseKeeper lease() {
-        return new LeaseKeeper(
+    private static LeaseRenewer createLeaseRenewer() {
+        return new LeaseRenewer(
                 Samples.ALPHA,
                 (_, _) -> CompletableFuture.completedFuture(Verdict.GRANTED),
                 System::nanoTime,
                 Duration.ofMinutes(5),
-                TERMS.renewal(),
+                LEASE_TERMS.renewal(),
                 (_, _) -> {});
     }
 
-    private ActorRef<ServerNode.Message> serving(LeaseKeeper lease) {
-        var node = KIT.spawn(ServerNode.create(parts(lease), () -> Duration.ZERO));
+    private ActorRef<ServerNode.Message> spawnAdmittedNode(LeaseRenewer leaseRenewer) {
+        var node = KIT.spawn(ServerNode.create(dependencies(leaseRenewer), () -> Duration.ZERO));
         var admitted =
                 new ServerState.Server(
-                        Samples.ALPHA, Samples.I2, BOOT, Samples.MEMORY, Optional.of(TERMS));
+                        Samples.ALPHA, Samples.I2, BOOT_ID, Samples.MEMORY_MIB, Optional.of(LEASE_TERMS));
         await().atMost(Duration.ofSeconds(60))
                 .until(() -> {
-                    node.tell(new ServerNode.Welcome(admitted));
-                    return lease.held().equals(Samples.I2);
+                    node.tell(new ServerNode.Admitted(admitted));
+                    return leaseRenewer.heldIncarnation().equals(Samples.I2);
                 });
         return node;
     }
 
-    private static VmAction.StartReplica start(String vm, int priority) {
+    private static VmAction.StartReplica startCommand(String vm, int priority) {
         var name = new VmName(vm);
         var spec = Samples.spec(name);
         return new VmAction.StartReplica(
                 new RunRight(name, Samples.E7, Samples.ALPHA, Samples.I2),
                 spec.withPriority(priority),
-                Past.NONE);
+                DiskHistory.NONE);
     }
 
     @Test
-    void vmsStartByPriorityAsManyAtATimeAsAreAllowed() throws Exception {
-        try (var lease = lease()) {
-            lease.start();
-            var node = serving(lease);
-            await().atMost(Duration.ofSeconds(60)).until(lease::isLive);
-            var first = start("first", 100);
-            var low = start("low", 1);
-            var high = start("high", 100);
-            for (var order : List.of(first, low, high)) {
-                node.tell(new ServerNode.Order(order));
+    void startsVmsByPriorityWithinConcurrencyLimit() throws Exception {
+        try (var leaseRenewer = createLeaseRenewer()) {
+            leaseRenewer.start();
+            var node = spawnAdmittedNode(leaseRenewer);
+            await().atMost(Duration.ofSeconds(60)).until(leaseRenewer::isValid);
+            var first = startCommand("first", 100);
+            var low = startCommand("low", 1);
+            var high = startCommand("high", 100);
+            for (var command : List.of(first, low, high)) {
+                node.tell(new ServerNode.ForwardToReplica(command));
             }
-            assertThat(begun.poll(60, TimeUnit.SECONDS)).isEqualTo(first.right());
-            var told = KIT.<ServerNode.Places>createTestProbe();
-            node.tell(new ServerNode.AskPlaces(told.getRef()));
-            assertThat(told.receiveMessage().byVm())
-                    .isEqualTo(Map.of(high.right().vm(), 1, low.right().vm(), 2));
+            assertThat(startedReplicas.poll(60, TimeUnit.SECONDS)).isEqualTo(first.runRight());
+            var probe = KIT.<ServerNode.QueuePositions>createTestProbe();
+            node.tell(new ServerNode.GetQueuePositions(probe.getRef()));
+            assertThat(probe.receiveMessage().byVm())
+                    .isEqualTo(Map.of(high.runRight().vm(), 1, low.runRight().vm(), 2));
 
-            end(first.right())
-                    .complete(new ReplicaStatus(first.right(), true, "", new PairRole.Alone()));
-            assertThat(begun.poll(60, TimeUnit.SECONDS)).isEqualTo(high.right());
-            end(high.right())
-                    .complete(new ReplicaStatus(high.right(), false, "", new PairRole.Alone()));
-            assertThat(begun.poll(60, TimeUnit.SECONDS)).isEqualTo(low.right());
+            startResult(first.runRight())
+                    .complete(new ReplicaStatus(first.runRight(), true, "", new PairRole.Alone()));
+            assertThat(startedReplicas.poll(60, TimeUnit.SECONDS)).isEqualTo(high.runRight());
+            startResult(high.runRight())
+                    .complete(new ReplicaStatus(high.runRight(), false, "", new PairRole.Alone()));
+            assertThat(startedReplicas.poll(60, TimeUnit.SECONDS)).isEqualTo(low.runRight());
         }
     }
 
     /** Or it would stay off when the server comes back. */
     @Test
-    void aGuestThatIsSwitchedOffWithItsServerDidNotWishSo() throws Exception {
-        try (var lease = lease()) {
-            var node = serving(lease);
-            var events = observer.get(60, TimeUnit.SECONDS);
+    void serverShutdownIsNotReportedAsGuestPowerOff() throws Exception {
+        try (var leaseRenewer = createLeaseRenewer()) {
+            var node = spawnAdmittedNode(leaseRenewer);
+            var listener = hypervisorListener.get(60, TimeUnit.SECONDS);
             node.tell(new ServerNode.Leave());
-            assertThat(asked.get(60, TimeUnit.SECONDS)).isEqualTo(StopMode.LEAVE);
+            assertThat(requestedStopMode.get(60, TimeUnit.SECONDS)).isEqualTo(StopMode.LEAVE);
 
-            events.accept(new ReplicaEvent.SwitchedOff(Samples.RIGHT));
-            events.accept(new ReplicaEvent.Panicked(Samples.RIGHT));
+            listener.accept(new ReplicaEvent.PoweredOff(Samples.ALPHA_REPLICA));
+            listener.accept(new ReplicaEvent.Panicked(Samples.ALPHA_REPLICA));
 
-            VmInput news;
+            VmInput report;
             do {
-                news = heard.poll(60, TimeUnit.SECONDS);
-                assertThat(news).isNotNull().isNotInstanceOf(VmInput.GuestSwitchedOff.class);
-            } while (!news.equals(new VmInput.GuestPanicked(Samples.RIGHT)));
+                report = vmReports.poll(60, TimeUnit.SECONDS);
+                assertThat(report).isNotNull().isNotInstanceOf(VmInput.LockstepGuestPoweredOff.class);
+            } while (!report.equals(new VmInput.GuestPanicked(Samples.ALPHA_REPLICA)));
         }
     }
 }

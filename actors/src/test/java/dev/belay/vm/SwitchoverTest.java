@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
 import dev.belay.decision.Decision;
-import dev.belay.decision.Qemu;
+import dev.belay.decision.QemuInfo;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
@@ -13,7 +13,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -40,37 +40,37 @@ class SwitchoverTest {
                             .withFallback(ManualTime.config())
                             .withFallback(EventSourcedBehaviorTestKit.config()));
 
-    private static final AtomicInteger NUMBER = new AtomicInteger();
+    private static final AtomicInteger ENTITY_COUNTER = new AtomicInteger();
     private static final Incarnation I1 = new Incarnation(1);
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BETA = new ServerName("beta");
-    private static final Qemu QEMU = new Qemu("11.1.3", "pc", "kvm", "default", Optional.empty());
+    private static final QemuInfo QEMU = new QemuInfo("11.1.3", "pc", "kvm", "default", Optional.empty());
 
-    private final VmName name = new VmName("pair-" + NUMBER.incrementAndGet());
+    private final VmName name = new VmName("pair-" + ENTITY_COUNTER.incrementAndGet());
     private final RunRight primary = new RunRight(name, new Epoch(1), ALPHA, I1);
     private final RunRight secondary = new RunRight(name, new Epoch(2), BETA, I1);
-    private final TestProbe<Reply<VmState>> asker = KIT.createTestProbe();
+    private final TestProbe<Reply<VmState>> replies = KIT.createTestProbe();
     private volatile boolean isBetaReachable = true;
-    private EventSourcedBehaviorTestKit<VmEntity.Message, VmEvent, VmState> vm;
+    private EventSourcedBehaviorTestKit<VmEntity.Message, VmEvent, VmState> vmEntity;
 
     @BeforeEach
-    void raise() {
+    void createReplicatedVm() {
         var shard = KIT.<ClusterSharding.ShardCommand>createTestProbe();
-        vm =
+        vmEntity =
                 EventSourcedBehaviorTestKit.create(
                         KIT.system(),
-                        VmEntity.create(name, new Outside(), shard.ref()),
+                        VmEntity.create(name, new FakeEnvironment(), shard.ref()),
                         EventSourcedBehaviorTestKit.disabledSerializationSettings());
-        var spec = VmSpec.of(name, 256).withLevel(Level.SYSTEM).withPriority(0);
-        vm.runCommand(
+        var spec = VmSpec.of(name, 256).withLevel(ProtectionLevel.SYSTEM).withPriority(0);
+        vmEntity.runCommand(
                 new VmEntity.Request(
                         new VmInput.Create(spec, true),
                         KIT.<Reply<VmState>>createTestProbe().ref()));
-        hears(new VmInput.Reserved(ALPHA, I1, primary.epoch()));
-        hears(new VmInput.ReplicaStarted(primary, "pid 1", List.of()));
-        hears(new VmInput.Reserved(BETA, I1, secondary.epoch()));
-        hears(new VmInput.PairRaised(primary, secondary, List.of()));
-        assertThat(hears(new VmInput.LockstepSeen(primary, secondary)))
+        deliver(new VmInput.Reserved(ALPHA, I1, primary.epoch()));
+        deliver(new VmInput.ReplicaStarted(primary, "pid 1", List.of()));
+        deliver(new VmInput.Reserved(BETA, I1, secondary.epoch()));
+        deliver(new VmInput.SyncCompleted(primary, secondary, List.of()));
+        assertThat(deliver(new VmInput.SyncConfirmed(primary, secondary)))
                 .isInstanceOf(VmState.Lockstep.class);
     }
 
@@ -79,21 +79,21 @@ class SwitchoverTest {
         KIT.shutdownTestKit();
     }
 
-    private VmState hears(VmInput input) {
-        return vm.runCommand(new VmEntity.News(input)).state();
+    private VmState deliver(VmInput input) {
+        return vmEntity.runCommand(new VmEntity.DeliverInput(input)).state();
     }
 
-    private void ask() {
-        vm.runCommand(new VmEntity.Request(new VmInput.Switchover(), asker.ref()));
+    private void requestSwitchover() {
+        vmEntity.runCommand(new VmEntity.Request(new VmInput.Switchover(), replies.ref()));
     }
 
-    private void isRefused() {
-        assertThat(asker.receiveMessage())
+    private void assertRefused() {
+        assertThat(replies.receiveMessage())
                 .isInstanceOfSatisfying(
                         Reply.Refused.class,
-                        no -> {
-                            assertThat(no.reason()).isEqualTo(Decision.Reason.CONFLICT);
-                            assertThat(no.message())
+                        refused -> {
+                            assertThat(refused.reason()).isEqualTo(Decision.Reason.CONFLICT);
+                            assertThat(refused.message())
                                     .contains(
                                             "'%s' was not switched over to server beta"
                                                     .formatted(name));
@@ -101,13 +101,13 @@ class SwitchoverTest {
     }
 
     @Test
-    void itIsAnsweredWhenItIsStored() {
-        ask();
-        asker.expectNoMessage(Duration.ofMillis(20));
+    void repliesOnceSwitchoverIsPersisted() {
+        requestSwitchover();
+        replies.expectNoMessage(Duration.ofMillis(20));
 
-        hears(new VmInput.HandOver(primary, secondary, true));
+        deliver(new VmInput.HandOver(primary, secondary, true));
 
-        assertThat(asker.receiveMessage())
+        assertThat(replies.receiveMessage())
                 .isInstanceOfSatisfying(
                         Reply.Done.class,
                         done ->
@@ -120,40 +120,40 @@ class SwitchoverTest {
     }
 
     @Test
-    void aSecondServerThatCannotBeReachedAnyMoreIsARefusal() {
-        ask();
+    void refusesWhenSecondaryBecomesUnreachable() {
+        requestSwitchover();
         isBetaReachable = false;
 
         // Of another pair, and the one that nobody asked for.
-        hears(new VmInput.HandOver(secondary, primary, true));
-        hears(new VmInput.HandOver(primary, secondary, false));
-        asker.expectNoMessage(Duration.ofMillis(20));
-        hears(new VmInput.HandOver(primary, secondary, true));
+        deliver(new VmInput.HandOver(secondary, primary, true));
+        deliver(new VmInput.HandOver(primary, secondary, false));
+        replies.expectNoMessage(Duration.ofMillis(20));
+        deliver(new VmInput.HandOver(primary, secondary, true));
 
-        isRefused();
+        assertRefused();
     }
 
     @Test
-    void aPairThatEndsOtherwiseMeanwhileIsARefusal() {
-        ask();
+    void refusesWhenPeerIsLostBeforeHandover() {
+        requestSwitchover();
 
-        hears(new VmInput.PartnerLost(primary, secondary, "silence"));
+        deliver(new VmInput.PeerLost(primary, secondary, "silence"));
 
-        isRefused();
+        assertRefused();
     }
 
     @Test
-    void whoCannotBeSwitchedOverHearsItAtOnce() {
+    void refusesImmediatelyWhenSecondaryIsUnreachable() {
         isBetaReachable = false;
 
-        ask();
+        requestSwitchover();
 
-        assertThat(asker.receiveMessage()).isInstanceOf(Reply.Refused.class);
+        assertThat(replies.receiveMessage()).isInstanceOf(Reply.Refused.class);
     }
 
-    private final class Outside implements VmSurroundings {
+    private final class FakeEnvironment implements VmEntityEnvironment {
         @Override
-        public long newest(String persistenceId) {
+        public long lastSequenceNr(String persistenceId) {
             return 0;
         }
 
@@ -188,10 +188,10 @@ class SwitchoverTest {
         }
 
         @Override
-        public void decides(VmName vm, boolean here) {}
+        public void setCoordinator(VmName vm, boolean isLocal) {}
 
         @Override
-        public void carryOut(VmName vm, VmAction action) {
+        public void dispatch(VmName vm, VmAction action) {
             // Nobody is there.
         }
     }

@@ -3,14 +3,14 @@ package dev.belay.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
-import dev.belay.decision.Past;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
-import dev.belay.model.Desired;
+import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
@@ -42,17 +42,17 @@ class VmEntityTest {
                             .withFallback(EventSourcedBehaviorTestKit.config()));
 
     /** A new id per test keeps tests apart; clearing the store would restart the actor. */
-    private static final AtomicInteger NUMBER = new AtomicInteger();
+    private static final AtomicInteger ENTITY_COUNTER = new AtomicInteger();
 
-    private final TestProbe<VmAction> outside = KIT.createTestProbe();
+    private final TestProbe<VmAction> actions = KIT.createTestProbe();
     private final TestProbe<ClusterSharding.ShardCommand> shard = KIT.createTestProbe();
-    private final VmName name = new VmName("vm-" + NUMBER.incrementAndGet());
-    private final RunRight right = new RunRight(name, E1, ALPHA, I1);
+    private final VmName name = new VmName("vm-" + ENTITY_COUNTER.incrementAndGet());
+    private final RunRight runRight = new RunRight(name, E1, ALPHA, I1);
     private final VmSpec spec = VmSpec.of(name, 256).withPriority(0);
-    private final Outside surroundings = new Outside(outside.ref());
-    private EventSourcedBehaviorTestKit<VmEntity.Message, VmEvent, VmState> vm;
+    private final FakeEnvironment environment = new FakeEnvironment(actions.ref());
+    private EventSourcedBehaviorTestKit<VmEntity.Message, VmEvent, VmState> vmEntity;
 
-    private static ClusterView around(int freeMiB) {
+    private static ClusterView viewWithFreeMemory(int freeMiB) {
         return new ClusterView(
                 List.of(
                         new ClusterView.ServerView(
@@ -70,16 +70,16 @@ class VmEntityTest {
     }
 
     /** Tells the probe what goes out. */
-    private static final class Outside implements VmSurroundings {
+    private static final class FakeEnvironment implements VmEntityEnvironment {
         private final ActorRef<VmAction> probe;
-        private volatile ClusterView around = around(4096);
+        private volatile ClusterView clusterView = viewWithFreeMemory(4096);
 
-        Outside(ActorRef<VmAction> probe) {
+        FakeEnvironment(ActorRef<VmAction> probe) {
             this.probe = probe;
         }
 
         @Override
-        public long newest(String persistenceId) {
+        public long lastSequenceNr(String persistenceId) {
             return 0;
         }
 
@@ -90,7 +90,7 @@ class VmEntityTest {
 
         @Override
         public ClusterView view() {
-            return around;
+            return clusterView;
         }
 
         @Override
@@ -99,20 +99,20 @@ class VmEntityTest {
         }
 
         @Override
-        public void decides(VmName vm, boolean here) {}
+        public void setCoordinator(VmName vm, boolean isLocal) {}
 
         @Override
-        public void carryOut(VmName vm, VmAction action) {
+        public void dispatch(VmName vm, VmAction action) {
             probe.tell(action);
         }
     }
 
     @BeforeEach
     void spawn() {
-        vm =
+        vmEntity =
                 EventSourcedBehaviorTestKit.create(
                         KIT.system(),
-                        VmEntity.create(name, surroundings, shard.ref()),
+                        VmEntity.create(name, environment, shard.ref()),
                         EventSourcedBehaviorTestKit.disabledSerializationSettings());
     }
 
@@ -122,90 +122,90 @@ class VmEntityTest {
     }
 
     @Test
-    void whatIsStoppedLeavesNobodyBehind() {
-        vm.<Reply<VmState>>runCommand((ActorRef<Reply<VmState>> replyTo) ->
+    void stoppedVmIsPassivated() {
+        vmEntity.<Reply<VmState>>runCommand((ActorRef<Reply<VmState>> replyTo) ->
                 new VmEntity.Request(new VmInput.Create(spec, false), replyTo));
 
         assertThat(shard.receiveMessage()).isInstanceOf(ClusterSharding.Passivate.class);
     }
 
     @Test
-    void whoWaitsForRoomIsPlacedWhenThereIsSome() {
-        surroundings.around = around(16);
-        vm.<Reply<VmState>>runCommand((ActorRef<Reply<VmState>> replyTo) ->
+    void waitingVmIsPlacedWhenMemoryBecomesFree() {
+        environment.clusterView = viewWithFreeMemory(16);
+        vmEntity.<Reply<VmState>>runCommand((ActorRef<Reply<VmState>> replyTo) ->
                 new VmEntity.Request(new VmInput.Create(spec, true), replyTo));
         // Long enough for looks in vain.
-        outside.expectNoMessage(Duration.ofMillis(2500));
+        actions.expectNoMessage(Duration.ofMillis(2500));
 
-        surroundings.around = around(4096);
+        environment.clusterView = viewWithFreeMemory(4096);
 
-        outside.expectMessage(new VmAction.Reserve(ALPHA, E1, 256));
+        actions.expectMessage(new VmAction.Reserve(ALPHA, E1, 256));
     }
 
     @Test
-    void theRightIsStoredBeforeTheServerIsToldToStart() {
+    void persistsRunRightBeforeSendingStart() {
         var created =
-                vm.<Reply<VmState>>runCommand((ActorRef<Reply<VmState>> replyTo) ->
+                vmEntity.<Reply<VmState>>runCommand((ActorRef<Reply<VmState>> replyTo) ->
                         new VmEntity.Request(new VmInput.Create(spec, true), replyTo));
         assertThat(created.events())
                 .hasSize(2)
                 .first()
                 .isInstanceOfSatisfying(
                         VmEvent.VmCreated.class,
-                        event -> assertThat(event.desired()).isEqualTo(Desired.RUNNING));
-        outside.expectMessage(new VmAction.Reserve(ALPHA, E1, 256));
+                        event -> assertThat(event.desired()).isEqualTo(DesiredState.RUNNING));
+        actions.expectMessage(new VmAction.Reserve(ALPHA, E1, 256));
 
-        var granted = vm.runCommand(new VmEntity.News(new VmInput.Reserved(ALPHA, I1, E1)));
+        var granted = vmEntity.runCommand(new VmEntity.DeliverInput(new VmInput.Reserved(ALPHA, I1, E1)));
 
         assertThat(granted.event())
                 .isInstanceOfSatisfying(
-                        VmEvent.RightGranted.class,
-                        event -> assertThat(event.right()).isEqualTo(right));
+                        VmEvent.RunRightGranted.class,
+                        event -> assertThat(event.runRight()).isEqualTo(runRight));
         assertThat(granted.state()).isInstanceOf(VmState.Starting.class);
-        outside.fishForMessage(
+        actions.fishForMessage(
                 Duration.ofSeconds(30),
                 action ->
-                        action.equals(new VmAction.StartReplica(right, spec, Past.NONE))
+                        action.equals(new VmAction.StartReplica(runRight, spec, DiskHistory.NONE))
                                 ? FishingOutcomes.complete()
                                 : FishingOutcomes.continueAndIgnore());
     }
 
     @Test
-    void theReportSaysHowLongItTookToDecide() {
-        vm.<Reply<VmState>>runCommand((ActorRef<Reply<VmState>> replyTo) ->
+    void failoverReportIncludesDecisionTime() {
+        vmEntity.<Reply<VmState>>runCommand((ActorRef<Reply<VmState>> replyTo) ->
                 new VmEntity.Request(new VmInput.Create(spec, true), replyTo));
-        hears(new VmInput.Reserved(ALPHA, I1, E1));
-        hears(new VmInput.ReplicaStarted(right, "pid 1", List.of()));
-        hears(new VmInput.ReplicaGone(right, VmInput.Cause.DIED, "signal 9"));
+        deliver(new VmInput.Reserved(ALPHA, I1, E1));
+        deliver(new VmInput.ReplicaStarted(runRight, "pid 1", List.of()));
+        deliver(new VmInput.ReplicaGone(runRight, VmInput.Cause.DIED, "signal 9"));
 
-        var again = new RunRight(name, E1.next(), ALPHA, I1);
-        var state = hears(new VmInput.ReplicaStarted(again, "pid 2", List.of()));
+        var nextRunRight = new RunRight(name, E1.next(), ALPHA, I1);
+        var state = deliver(new VmInput.ReplicaStarted(nextRunRight, "pid 2", List.of()));
 
         assertThat(((VmState.Running) state).vm().reports().getLast().steps())
-                .filteredOn(step -> step.what().equals("committed the decision and notified alpha"))
+                .filteredOn(step -> step.description().equals("committed the decision and notified alpha"))
                 .singleElement()
-                .satisfies(step -> assertThat(step.where()).isEqualTo("witness"))
+                .satisfies(step -> assertThat(step.node()).isEqualTo("witness"))
                 .satisfies(step -> assertThat(step.tookMs()).isNotNegative());
     }
 
-    private VmState hears(VmInput input) {
-        return vm.runCommand(new VmEntity.News(input)).state();
+    private VmState deliver(VmInput input) {
+        return vmEntity.runCommand(new VmEntity.DeliverInput(input)).state();
     }
 
     @Test
-    void unfinishedWorkIsSentAgainAfterARecovery() {
-        vm.<Reply<VmState>>runCommand((ActorRef<Reply<VmState>> replyTo) ->
+    void resendsPendingActionsAfterRecovery() {
+        vmEntity.<Reply<VmState>>runCommand((ActorRef<Reply<VmState>> replyTo) ->
                 new VmEntity.Request(new VmInput.Create(spec, true), replyTo));
-        outside.expectMessage(new VmAction.Reserve(ALPHA, E1, 256));
-        vm.runCommand(new VmEntity.News(new VmInput.Reserved(ALPHA, I1, E1)));
+        actions.expectMessage(new VmAction.Reserve(ALPHA, E1, 256));
+        vmEntity.runCommand(new VmEntity.DeliverInput(new VmInput.Reserved(ALPHA, I1, E1)));
 
-        vm.restart();
+        vmEntity.restart();
 
-        int again = 0;
-        while (again < 2) { // Once when the right was granted, once more after the restart.
-            if (outside.receiveMessage() instanceof VmAction.StartReplica start) {
-                assertThat(start).isEqualTo(new VmAction.StartReplica(right, spec, Past.NONE));
-                again++;
+        int startCount = 0;
+        while (startCount < 2) { // Once when the right was granted, once more after the restart.
+            if (actions.receiveMessage() instanceof VmAction.StartReplica start) {
+                assertThat(start).isEqualTo(new VmAction.StartReplica(runRight, spec, DiskHistory.NONE));
+                startCount++;
             }
         }
     }

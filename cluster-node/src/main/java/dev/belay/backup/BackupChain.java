@@ -19,7 +19,7 @@ public final class BackupChain {
     public static final int MAX_LENGTH = 16;
 
     /** Marks a backup that was removed while others depended on it. */
-    private static final String REMOVED = "removed";
+    private static final String REMOVED_MARKER = "removed";
 
     private BackupChain() {}
 
@@ -38,12 +38,12 @@ public final class BackupChain {
      * Returns the names of the backups that are based on each one. Unfinished, renamed and foreign
      * ones count, too. Fails if it cannot be determined for a backup of this VM.
      */
-    static Map<String, Set<String>> children(Path target, String vm) throws IOException {
+    static Map<String, Set<String>> childrenByParent(Path target, String vm) throws IOException {
         var children = new HashMap<String, Set<String>>();
-        for (var backup : BackupDirectory.in(target)) {
+        for (var backup : BackupDirectory.listIn(target)) {
             var manifest = backup.manifest();
             var parents =
-                    manifest.isEmpty() && backup.vm().equals(vm)
+                    manifest.isEmpty() && backup.vmName().equals(vm)
                             ? backup.backingDirectories()
                             : manifest.flatMap(BackupManifest::parent).stream().toList();
             parents.forEach(parent ->
@@ -52,55 +52,55 @@ public final class BackupChain {
         return children;
     }
 
-    public static boolean isRemoved(BackupDirectory backup) {
-        return Files.exists(backup.path().resolve(REMOVED));
+    public static boolean isMarkedRemoved(BackupDirectory backup) {
+        return Files.exists(backup.path().resolve(REMOVED_MARKER));
     }
 
     /** Deletes a backup, or hides it until no other one depends on it. */
     public static void remove(BackupDirectory backup, RemovalGuard guard) throws IOException {
-        var children = children(backup.path().resolveSibling(""), backup.vm());
+        var children = childrenByParent(backup.path().resolveSibling(""), backup.vmName());
         guard.remove(
                 backup.path().toString(),
-                needed -> {
-                    requireUnused(backup, needed);
-                    DurableFile.write(backup.path().resolve(REMOVED), "");
-                    deleteRemoved(backup, children, needed);
+                directoriesInUse -> {
+                    requireUnused(backup, directoriesInUse);
+                    DurableFile.write(backup.path().resolve(REMOVED_MARKER), "");
+                    deleteIfMarkedAndUnused(backup, children, directoriesInUse);
                 });
     }
 
-    static void requireUnused(BackupDirectory backup, Set<String> needed) throws IOException {
-        if (isAmong(backup, needed)) {
+    static void requireUnused(BackupDirectory backup, Set<String> directoriesInUse) throws IOException {
+        if (isAmong(backup, directoriesInUse)) {
             throw new IOException("a restore or a VM still needs its files");
         }
     }
 
-    private static boolean isAmong(BackupDirectory backup, Set<String> folders) {
-        return folders.stream()
+    private static boolean isAmong(BackupDirectory backup, Set<String> directories) {
+        return directories.stream()
                 .map(Path::of)
-                .map(BackupSeries::real)
-                .anyMatch(BackupSeries.real(backup.path())::equals);
+                .map(BackupSeries::realPath)
+                .anyMatch(BackupSeries.realPath(backup.path())::equals);
     }
 
     /** Deletes this backup and then its ancestors, as far as they are removed and not needed. */
-    private static void deleteRemoved(
-            BackupDirectory backup, Map<String, Set<String>> children, Set<String> needed)
+    private static void deleteIfMarkedAndUnused(
+            BackupDirectory backup, Map<String, Set<String>> children, Set<String> directoriesInUse)
             throws IOException {
-        if (isRemoved(backup)
+        if (isMarkedRemoved(backup)
                 && children.getOrDefault(backup.name(), Set.of()).isEmpty()
-                && !isAmong(backup, needed)) {
-            delete(backup, children, needed);
+                && !isAmong(backup, directoriesInUse)) {
+            delete(backup, children, directoriesInUse);
         }
     }
 
     /** Deletes a backup that has no children, and the removed ones that only it needed. */
     static void delete(
-            BackupDirectory backup, Map<String, Set<String>> children, Set<String> needed)
+            BackupDirectory backup, Map<String, Set<String>> children, Set<String> directoriesInUse)
             throws IOException {
         var parent = backup.parent();
         backup.delete();
         if (parent.isPresent()) {
             children.getOrDefault(parent.get().name(), new HashSet<>()).remove(backup.name());
-            deleteRemoved(parent.get(), children, needed);
+            deleteIfMarkedAndUnused(parent.get(), children, directoriesInUse);
         }
     }
 }

@@ -26,13 +26,13 @@ import java.util.regex.Pattern;
  * share. Blocks.
  */
 public record BackupDirectory(Path path) {
-    public static final String SPECIFICATION = "vm.json";
-    public static final String MANIFEST = "backup.json";
-    public static final String UNFINISHED = ".unfinished";
+    public static final String SPEC_FILE = "vm.json";
+    public static final String MANIFEST_FILE = "backup.json";
+    public static final String UNFINISHED_SUFFIX = ".unfinished";
 
     private static final long MIB = 1024 * 1024;
     private static final int QCOW_MAGIC = 0x514649fb;
-    private static final int QCOW_SIZE_AT = 24;
+    private static final int QCOW_SIZE_OFFSET = 24;
     private static final int QCOW_HEADER_BYTES = 4096;
     private static final Pattern BACKING_FILE = Pattern.compile("\\.\\./([A-Za-z0-9.-]+)/");
     private static final Pattern FILE_NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9.-]{0,99}");
@@ -45,7 +45,7 @@ public record BackupDirectory(Path path) {
                     .enable(SerializationFeature.INDENT_OUTPUT).build();
 
     /** Lists the subdirectories of a target by name, without following links. */
-    public static List<BackupDirectory> in(Path target) throws IOException {
+    public static List<BackupDirectory> listIn(Path target) throws IOException {
         try (var entries = Files.list(target)) {
             return entries.filter(entry -> Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS))
                     .sorted()
@@ -59,24 +59,24 @@ public record BackupDirectory(Path path) {
     }
 
     public boolean isUnfinished() {
-        return name().endsWith(UNFINISHED);
+        return name().endsWith(UNFINISHED_SUFFIX);
     }
 
     /** Whether it holds a backup, or is named like one and may have lost its files. */
     public boolean isBackup() {
         return hasManifest()
-                || Files.exists(path.resolve(SPECIFICATION))
+                || Files.exists(path.resolve(SPEC_FILE))
                 || BACKUP_NAME.matcher(name()).matches();
     }
 
     boolean hasManifest() {
-        return Files.exists(path.resolve(MANIFEST));
+        return Files.exists(path.resolve(MANIFEST_FILE));
     }
 
     /** Returns the manifest; empty if it is missing or invalid. */
     public Optional<BackupManifest> manifest() {
         try {
-            return Optional.ofNullable(JSON.treeToValue(read(MANIFEST), BackupManifest.class))
+            return Optional.ofNullable(JSON.treeToValue(read(MANIFEST_FILE), BackupManifest.class))
                     .filter(manifest ->
                             manifest.files().keySet().stream()
                                     .allMatch(FILE_NAME.asMatchPredicate()))
@@ -97,7 +97,7 @@ public record BackupDirectory(Path path) {
     /** Returns the backups that the images' headers name, for when the manifest is unreadable. */
     List<String> backingDirectories() throws IOException {
         var names = new ArrayList<String>();
-        for (var name : files()) {
+        for (var name : fileNames()) {
             var image = path.resolve(name);
             if (name.endsWith(".qcow2")
                     && Files.readAttributes(image, BasicFileAttributes.class).isRegularFile()) {
@@ -108,7 +108,7 @@ public record BackupDirectory(Path path) {
                                             in.readNBytes(QCOW_HEADER_BYTES),
                                             StandardCharsets.ISO_8859_1))
                             .results()
-                            .forEach(found -> names.add(found.group(1)));
+                            .forEach(match -> names.add(match.group(1)));
                 }
             }
         }
@@ -122,7 +122,7 @@ public record BackupDirectory(Path path) {
     /** Returns the VM's specification; empty if it is missing or invalid. */
     public Optional<ObjectNode> specification() {
         try {
-            return read(SPECIFICATION) instanceof ObjectNode spec
+            return read(SPEC_FILE) instanceof ObjectNode spec
                     ? Optional.of(spec)
                     : Optional.empty();
         } catch (IOException _) {
@@ -131,14 +131,14 @@ public record BackupDirectory(Path path) {
     }
 
     /** Returns the VM's name; an empty text if nothing tells it. */
-    public String vm() {
+    public String vmName() {
         return manifest()
                 .map(BackupManifest::vm)
                 .or(() -> specification().map(spec -> spec.path("name").asText()))
                 .or(() ->
                         Optional.of(BACKUP_NAME.matcher(name()))
                                 .filter(Matcher::matches)
-                                .map(named -> named.group(1)))
+                                .map(matcher -> matcher.group(1)))
                 .orElse("");
     }
 
@@ -147,7 +147,7 @@ public record BackupDirectory(Path path) {
         return manifest()
                 .map(BackupManifest::restoredBytes)
                 .orElseGet(() ->
-                        images().stream()
+                        imageNames().stream()
                                 .mapToLong(image -> path.resolve(image).toFile().length())
                                 .sum());
     }
@@ -165,37 +165,37 @@ public record BackupDirectory(Path path) {
     }
 
     /** Returns the names of all entries. */
-    public List<String> files() throws IOException {
+    public List<String> fileNames() throws IOException {
         try (var entries = Files.list(path)) {
             return entries.map(entry -> entry.getFileName().toString()).sorted().toList();
         }
     }
 
     /** Returns the names of the disk images that the specification lists. */
-    public List<String> images() {
+    public List<String> imageNames() {
         return specification().stream()
-                .flatMap(spec -> savedDisks(spec).stream())
-                .map(BackupDirectory::image)
+                .flatMap(spec -> backedUpDisks(spec).stream())
+                .map(BackupDirectory::imageFileName)
                 .toList();
     }
 
     /** Returns the backup's disk images that an edited specification does not use. */
-    public List<String> imagesNotIn(ObjectNode edited) {
-        var used = savedDisks(edited).stream().map(BackupDirectory::image).toList();
-        return images().stream().filter(image -> !used.contains(image)).toList();
+    public List<String> imagesNotIn(ObjectNode editedSpec) {
+        var usedImages = backedUpDisks(editedSpec).stream().map(BackupDirectory::imageFileName).toList();
+        return imageNames().stream().filter(image -> !usedImages.contains(image)).toList();
     }
 
-    private static List<ObjectNode> savedDisks(ObjectNode spec) {
+    private static List<ObjectNode> backedUpDisks(ObjectNode spec) {
         return spec.path("disks")
                 .valueStream()
                 .filter(disk ->
                         disk.path("kind").asText().equalsIgnoreCase("mirrored")
-                                && FILE_NAME.matcher(image(disk)).matches())
+                                && FILE_NAME.matcher(imageFileName(disk)).matches())
                 .map(ObjectNode.class::cast)
                 .toList();
     }
 
-    private static String image(JsonNode disk) {
+    private static String imageFileName(JsonNode disk) {
         var image = disk.path("image").asText();
         return image.substring(image.lastIndexOf('/') + 1);
     }
@@ -208,8 +208,8 @@ public record BackupDirectory(Path path) {
      */
     public ObjectNode withImages(ObjectNode specification, Path location) {
         var spec = specification.deepCopy();
-        for (var disk : savedDisks(spec)) {
-            var image = image(disk);
+        for (var disk : backedUpDisks(spec)) {
+            var image = imageFileName(disk);
             disk.put("image", location.resolve(image).toString());
             // UEFI's flash has a fixed size.
             if (!disk.path("bus").asText().equalsIgnoreCase("flash")
@@ -248,7 +248,7 @@ public record BackupDirectory(Path path) {
         }
         try (var file = new RandomAccessFile(path.resolve(image).toFile(), "r")) {
             boolean isQcow = file.readInt() == QCOW_MAGIC;
-            file.seek(QCOW_SIZE_AT);
+            file.seek(QCOW_SIZE_OFFSET);
             return Optional.of(file.readLong()).filter(_ -> isQcow);
         } catch (IOException _) {
             return Optional.empty();
@@ -263,29 +263,29 @@ public record BackupDirectory(Path path) {
             new BackupDirectory(
                             Files.move(
                                     path,
-                                    path.resolveSibling(name() + UNFINISHED),
+                                    path.resolveSibling(name() + UNFINISHED_SUFFIX),
                                     StandardCopyOption.ATOMIC_MOVE))
                     .delete();
             return;
         }
-        for (var file : files()) {
-            if (!file.equals(MANIFEST)) {
+        for (var file : fileNames()) {
+            if (!file.equals(MANIFEST_FILE)) {
                 Files.delete(path.resolve(file));
             }
         }
-        Files.deleteIfExists(path.resolve(MANIFEST));
+        Files.deleteIfExists(path.resolve(MANIFEST_FILE));
         Files.delete(path);
     }
 
     /** Empties the CD drives of a specification, and returns whether any had a medium. */
-    public static boolean eject(ObjectNode spec) {
-        boolean hadOne = false;
+    public static boolean ejectIsos(ObjectNode spec) {
+        boolean hadIso = false;
         for (var drive : spec.path("cdroms")) {
-            if (drive instanceof ObjectNode full && full.hasNonNull("image")) {
-                full.remove("image");
-                hadOne = true;
+            if (drive instanceof ObjectNode driveNode && driveNode.hasNonNull("image")) {
+                driveNode.remove("image");
+                hadIso = true;
             }
         }
-        return hadOne;
+        return hadIso;
     }
 }

@@ -51,7 +51,7 @@ public record BackupManifest(
             predecessors = List.copyOf(predecessors);
         }
 
-        boolean continues(Origin earlier) {
+        boolean continuesSeriesOf(Origin earlier) {
             return clusterId.equals(earlier.clusterId)
                     && series.equals(earlier.series)
                     && (vmId.equals(earlier.vmId) || predecessors.contains(earlier.vmId));

@@ -26,7 +26,7 @@ import java.util.stream.Collectors;
  * The backups in a target directory that provably belong to one cluster, VM and series. Only
  * manifests and the journal count as proof, never names or clocks. Blocks.
  */
-public record BackupSeries(Path target, String vm, BackupContext history) {
+public record BackupSeries(Path target, String vm, BackupContext context) {
 
     private static final Duration ABANDONED_AFTER = Duration.ofHours(12);
 
@@ -36,198 +36,198 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
      * @param removed directory names
      * @param warnings why it left a backup that the user may expect to be gone
      */
-    public record Pruned(List<String> removed, List<String> warnings) {}
+    public record PruneResult(List<String> removed, List<String> warnings) {}
 
-    private record Member(BackupDirectory backup, long sequence) {}
+    private record NumberedBackup(BackupDirectory backup, long sequence) {}
 
     /**
      * Returns the origin of the next backup. A VM restored from its own backup continues the
      * series.
      */
-    public Origin next() throws IOException {
-        var sources =
-                history.images().stream()
-                        .map(image -> real(Path.of(image).resolveSibling("")))
+    public Origin nextOrigin() throws IOException {
+        var imageDirectories =
+                context.images().stream()
+                        .map(image -> realPath(Path.of(image).resolveSibling("")))
                         .collect(Collectors.toSet());
         var predecessors = new TreeSet<String>();
         var origins = new ArrayList<Origin>();
         // It may have been restored from another target.
-        var backups = new LinkedHashSet<>(BackupDirectory.in(target));
-        sources.forEach(source -> backups.add(new BackupDirectory(source)));
+        var backups = new LinkedHashSet<>(BackupDirectory.listIn(target));
+        imageDirectories.forEach(source -> backups.add(new BackupDirectory(source)));
         for (var backup : backups) {
-            origin(backup)
+            matchingOrigin(backup)
                     .ifPresent(origin -> {
                         origins.add(origin);
-                        if (origin.vmId().equals(history.vmId())
-                                || sources.contains(real(backup.path()))) {
+                        if (origin.vmId().equals(context.vmId())
+                                || imageDirectories.contains(realPath(backup.path()))) {
                             predecessors.add(origin.vmId());
                             predecessors.addAll(origin.predecessors());
                         }
                     });
         }
-        predecessors.remove(history.vmId());
-        long last =
+        predecessors.remove(context.vmId());
+        long lastSequence =
                 origins.stream()
-                        .filter(at(0, predecessors)::continues)
+                        .filter(originWithSequence(0, predecessors)::continuesSeriesOf)
                         .mapToLong(Origin::sequence)
                         .max()
                         .orElse(0);
-        return at(last + 1, predecessors);
+        return originWithSequence(lastSequence + 1, predecessors);
     }
 
     /**
      * Returns the backup to base the next one on; empty if that has to begin a new chain.
      *
-     * @param keep no chain gets longer than this, or its first backups could never be removed
+     * @param keepCount no chain gets longer than this, or its first backups could never be removed
      */
-    Optional<BackupDirectory> base(Origin next, int keep) throws IOException {
-        int longest = keep > 0 ? Math.min(keep, BackupChain.MAX_LENGTH) : BackupChain.MAX_LENGTH;
-        return BackupDirectory.in(target).stream()
-                .filter(backup -> !backup.isUnfinished() && origin(backup).isPresent())
+    Optional<BackupDirectory> findParent(Origin nextOrigin, int keepCount) throws IOException {
+        int maxChainLength = keepCount > 0 ? Math.min(keepCount, BackupChain.MAX_LENGTH) : BackupChain.MAX_LENGTH;
+        return BackupDirectory.listIn(target).stream()
+                .filter(backup -> !backup.isUnfinished() && matchingOrigin(backup).isPresent())
                 .flatMap(backup ->
-                        sequence(backup, next).map(number -> new Member(backup, number)).stream())
-                .max(Comparator.comparingLong(Member::sequence))
-                .map(Member::backup)
+                        sequenceOf(backup, nextOrigin).map(number -> new NumberedBackup(backup, number)).stream())
+                .max(Comparator.comparingLong(NumberedBackup::sequence))
+                .map(NumberedBackup::backup)
                 // An unchanged backup stays a leaf, so that retention can remove it as a duplicate.
                 .flatMap(newest ->
                         newest.manifest().filter(BackupManifest::unchanged).isPresent()
                                 ? newest.parent()
                                 : Optional.of(newest))
-                .filter(base ->
-                        !history.options().full()
-                                && BackupChain.ancestors(base).size() + 2 <= longest);
+                .filter(parent ->
+                        !context.options().full()
+                                && BackupChain.ancestors(parent).size() + 2 <= maxChainLength);
     }
 
     /** Returns an origin that only says whose backup it is, without reading the target. */
-    Origin unnumbered() {
-        return at(0, Set.of());
+    Origin unnumberedOrigin() {
+        return originWithSequence(0, Set.of());
     }
 
-    private Origin at(long sequence, Set<String> predecessors) {
+    private Origin originWithSequence(long sequence, Set<String> predecessors) {
         return new Origin(
-                history.clusterId(),
-                history.vmId(),
+                context.clusterId(),
+                context.vmId(),
                 List.copyOf(predecessors),
-                history.options().series(),
+                context.options().series(),
                 sequence);
     }
 
     /** Returns the origin if this cluster made the backup, of a VM with this name. */
-    private Optional<Origin> origin(BackupDirectory backup) {
+    private Optional<Origin> matchingOrigin(BackupDirectory backup) {
         return backup.manifest()
                 .filter(manifest ->
                         manifest.format() == BackupManifest.FORMAT && manifest.vm().equals(vm))
                 .flatMap(BackupManifest::origin)
-                .filter(origin -> origin.clusterId().equals(history.clusterId()));
+                .filter(origin -> origin.clusterId().equals(context.clusterId()));
     }
 
     /**
-     * Removes older complete backups until {@code keep} are left, except those that others depend
+     * Removes older complete backups until {@code keepCount} are left, except those that others depend
      * on.
      *
      * @param completed the backup that was just completed; it always stays
-     * @param needed directories with files that a VM needed when the backup began
+     * @param directoriesInUse directories with files that a VM needed when the backup began
      */
-    public Pruned prune(BackupDirectory completed, int keep, Set<String> needed, RemovalGuard guard)
+    public PruneResult prune(BackupDirectory completed, int keepCount, Set<String> directoriesInUse, RemovalGuard guard)
             throws IOException {
-        var newest =
-                origin(completed).orElseThrow(() -> new IOException(completed.path().toString()));
+        var newestOrigin =
+                matchingOrigin(completed).orElseThrow(() -> new IOException(completed.path().toString()));
         var warnings = new ArrayList<String>();
-        var older = new ArrayList<Member>();
-        var unproven = new ArrayList<String>();
-        for (var backup : BackupDirectory.in(target)) {
-            if (backup.isUnfinished() || !backup.vm().equals(vm) || BackupChain.isRemoved(backup)) {
+        var olderBackups = new ArrayList<NumberedBackup>();
+        var orphanNames = new ArrayList<String>();
+        for (var backup : BackupDirectory.listIn(target)) {
+            if (backup.isUnfinished() || !backup.vmName().equals(vm) || BackupChain.isMarkedRemoved(backup)) {
                 continue;
             }
-            var sequence = sequence(backup, newest).filter(number -> number < newest.sequence());
+            var sequence = sequenceOf(backup, newestOrigin).filter(number -> number < newestOrigin.sequence());
             if (sequence.isEmpty()) {
-                if (isOrphan(backup, newest)) {
-                    unproven.add(backup.name());
+                if (isOrphan(backup, newestOrigin)) {
+                    orphanNames.add(backup.name());
                 }
-            } else if (Verification.missing(backup).isEmpty()) {
-                older.add(new Member(backup, sequence.get()));
+            } else if (BackupVerification.findMissingFiles(backup).isEmpty()) {
+                olderBackups.add(new NumberedBackup(backup, sequence.get()));
             } else {
                 warnings.add(backup.name() + " is damaged and was neither counted nor removed");
             }
         }
-        if (!unproven.isEmpty()) {
+        if (!orphanNames.isEmpty()) {
             warnings.add(
                     "kept %d older backup(s) from an earlier VM or of unknown origin, such as %s; remove them manually when no longer needed"
-                            .formatted(unproven.size(), unproven.getFirst()));
+                            .formatted(orphanNames.size(), orphanNames.getFirst()));
         }
         var removed = new ArrayList<String>();
 
-        var content = content(completed);
+        var checksums = imageChecksums(completed);
         var duplicates =
-                older.stream()
-                        .filter(old ->
-                                newest.series().equals(BackupOptions.DAILY.series())
-                                        && content(old.backup()).equals(content))
+                olderBackups.stream()
+                        .filter(candidate ->
+                                newestOrigin.series().equals(BackupOptions.DAILY.series())
+                                        && imageChecksums(candidate.backup()).equals(checksums))
                         .collect(Collectors.toSet());
-        var children = BackupChain.children(target, vm);
+        var children = BackupChain.childrenByParent(target, vm);
         // Newest first, so that an interruption leaves no backup without its parent.
-        for (var old :
-                Retention.expired(older, keep, duplicates::contains, Member::sequence).stream()
-                        .sorted(Comparator.comparingLong(Member::sequence).reversed())
+        for (var candidate :
+                Retention.selectForRemoval(olderBackups, keepCount, duplicates::contains, NumberedBackup::sequence).stream()
+                        .sorted(Comparator.comparingLong(NumberedBackup::sequence).reversed())
                         .toList()) {
-            var name = old.backup().name();
+            var name = candidate.backup().name();
             if (children.getOrDefault(name, Set.of()).isEmpty()) {
-                remove(old.backup(), needed, guard, children)
+                tryRemove(candidate.backup(), directoriesInUse, guard, children)
                         .ifPresentOrElse(
-                                why -> warnings.addFirst(name + " was not removed: " + why),
+                                reason -> warnings.addFirst(name + " was not removed: " + reason),
                                 () -> removed.addFirst(name));
             }
         }
-        return new Pruned(removed, warnings);
+        return new PruneResult(removed, warnings);
     }
 
     /**
      * Returns the backup's place in this series. Those known only from the journal come before all
      * others.
      */
-    private Optional<Long> sequence(BackupDirectory backup, Origin newest) {
+    private Optional<Long> sequenceOf(BackupDirectory backup, Origin newestOrigin) {
         var manifest = backup.manifest();
-        if (manifest.filter(known -> !known.directory().equals(backup.name())).isPresent()) {
+        if (manifest.filter(contents -> !contents.directory().equals(backup.name())).isPresent()) {
             return Optional.empty();
         }
         if (manifest.flatMap(BackupManifest::origin).isPresent()) {
-            return origin(backup).filter(newest::continues).map(Origin::sequence);
+            return matchingOrigin(backup).filter(newestOrigin::continuesSeriesOf).map(Origin::sequence);
         }
-        long index = history.recorded().indexOf(backup.name());
-        return index < 0 ? Optional.empty() : Optional.of(index - history.recorded().size());
+        long index = context.recorded().indexOf(backup.name());
+        return index < 0 ? Optional.empty() : Optional.of(index - context.recorded().size());
     }
 
-    private static Map<String, Checksum> content(BackupDirectory backup) {
+    private static Map<String, Checksum> imageChecksums(BackupDirectory backup) {
         var images = new HashMap<>(backup.manifest().map(BackupManifest::files).orElse(Map.of()));
-        images.remove(BackupDirectory.SPECIFICATION);
+        images.remove(BackupDirectory.SPEC_FILE);
         return images;
     }
 
     /** Whether no retention will ever remove the backup. */
-    private boolean isOrphan(BackupDirectory backup, Origin newest) {
+    private boolean isOrphan(BackupDirectory backup, Origin newestOrigin) {
         return backup.origin().isEmpty()
-                || origin(backup)
-                        .filter(old ->
-                                old.series().equals(newest.series()) && !newest.continues(old))
+                || matchingOrigin(backup)
+                        .filter(origin ->
+                                origin.series().equals(newestOrigin.series()) && !newestOrigin.continuesSeriesOf(origin))
                         .isPresent();
     }
 
     /** Returns why the backup stays; empty if it is gone. */
-    private static Optional<String> remove(
+    private static Optional<String> tryRemove(
             BackupDirectory backup,
-            Set<String> needed,
+            Set<String> directoriesInUse,
             RemovalGuard guard,
             Map<String, Set<String>> children) {
         try {
-            BackupChain.requireUnused(backup, needed);
-            if (hasOtherFiles(backup, backup.images()::contains)) {
+            BackupChain.requireUnused(backup, directoriesInUse);
+            if (hasForeignFiles(backup, backup.imageNames()::contains)) {
                 return Optional.of("it contains files that Belay did not write");
             }
             guard.remove(
                     backup.path().toString(),
-                    neededNow -> {
-                        BackupChain.requireUnused(backup, neededNow);
-                        BackupChain.delete(backup, children, neededNow);
+                    currentlyInUse -> {
+                        BackupChain.requireUnused(backup, currentlyInUse);
+                        BackupChain.delete(backup, children, currentlyInUse);
                     });
             return Optional.empty();
         } catch (FileSystemException e) {
@@ -237,12 +237,12 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
         }
     }
 
-    private static boolean hasOtherFiles(BackupDirectory backup, Predicate<String> isImage)
+    private static boolean hasForeignFiles(BackupDirectory backup, Predicate<String> isImage)
             throws IOException {
-        return !backup.files().stream()
+        return !backup.fileNames().stream()
                 .allMatch(
                         isImage.or(
-                                Set.of(BackupDirectory.MANIFEST, BackupDirectory.SPECIFICATION)
+                                Set.of(BackupDirectory.MANIFEST_FILE, BackupDirectory.SPEC_FILE)
                                         ::contains));
     }
 
@@ -253,10 +253,10 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
      */
     public List<String> removeAbandoned(Instant now) throws IOException {
         var removed = new ArrayList<String>();
-        for (var backup : BackupDirectory.in(target)) {
+        for (var backup : BackupDirectory.listIn(target)) {
             if (backup.isUnfinished()
-                    && origin(backup).isPresent()
-                    && !hasOtherFiles(backup, file -> file.endsWith(".qcow2"))
+                    && matchingOrigin(backup).isPresent()
+                    && !hasForeignFiles(backup, file -> file.endsWith(".qcow2"))
                     && lastWritten(backup).plus(ABANDONED_AFTER).isBefore(now)) {
                 backup.delete();
                 removed.add(backup.name());
@@ -267,13 +267,13 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
 
     private static Instant lastWritten(BackupDirectory backup) throws IOException {
         return Instant.ofEpochMilli(
-                backup.files().stream()
+                backup.fileNames().stream()
                         .mapToLong(file -> backup.path().resolve(file).toFile().lastModified())
                         .max()
                         .orElse(0));
     }
 
-    static Path real(Path directory) {
+    static Path realPath(Path directory) {
         try {
             return directory.toRealPath();
         } catch (IOException _) {

@@ -1,7 +1,7 @@
 package dev.belay.backup;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.decision.backup.BackupOrder;
+import dev.belay.decision.backup.BackupParameters;
 import dev.belay.input.Mappers;
 import dev.belay.model.BackupContext;
 import dev.belay.model.ByteCount;
@@ -31,35 +31,35 @@ import org.slf4j.LoggerFactory;
  * Blocks.
  */
 public final class BackupWriter {
-    public static final String RETENTION_PAUSED =
+    public static final String RETENTION_PAUSED_WARNING =
             "older backups are not removed until all nodes are updated (belay update)";
 
     private static final Logger LOG = LoggerFactory.getLogger(BackupWriter.class);
 
-    private final BackupOrder order;
+    private final BackupParameters parameters;
     private final Path path;
     private final BackupDirectory draft;
     private final String vm;
     private final Instant created = Instant.now();
     private final Optional<BackupSeries> series;
-    private final List<String> removed = new ArrayList<>();
+    private final List<String> removedBackups = new ArrayList<>();
     private Optional<BackupManifest.Origin> origin;
     private volatile Optional<BackupDirectory> parent = Optional.empty();
     private boolean unchanged;
 
     /** Creates the unfinished directory. Reads no other backup, as the guest may be frozen. */
-    public BackupWriter(String vm, BackupOrder order, Optional<BackupContext> history)
+    public BackupWriter(String vm, BackupParameters parameters, Optional<BackupContext> context)
             throws IOException {
         this.vm = vm;
-        this.order = order;
-        var wanted = Path.of(order.folder());
-        series = history.map(known -> new BackupSeries(wanted.resolveSibling(""), vm, known));
+        this.parameters = parameters;
+        var requestedPath = Path.of(parameters.directory());
+        series = context.map(backupContext -> new BackupSeries(requestedPath.resolveSibling(""), vm, backupContext));
 
-        path = reserve(wanted);
-        draft = new BackupDirectory(unfinished(path));
-        origin = series.map(BackupSeries::unnumbered);
+        path = reserveDirectory(requestedPath);
+        draft = new BackupDirectory(unfinishedPath(path));
+        origin = series.map(BackupSeries::unnumberedOrigin);
         try {
-            draft.write(BackupDirectory.MANIFEST, manifest(Map.of(), 0));
+            draft.write(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
         } catch (IOException e) {
             discard();
             throw e;
@@ -77,14 +77,14 @@ public final class BackupWriter {
                 restoredBytes,
                 parent.map(BackupDirectory::name),
                 unchanged,
-                series.flatMap(known -> known.history().options().snapshot()));
+                series.flatMap(backupSeries -> backupSeries.context().options().snapshot()));
     }
 
     /** Takes the next place in the series. Call this before copying. */
     public void assignSequence() throws IOException {
         if (series.isPresent()) {
-            origin = Optional.of(series.get().next());
-            draft.write(BackupDirectory.MANIFEST, manifest(Map.of(), 0));
+            origin = Optional.of(series.get().nextOrigin());
+            draft.write(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
         }
     }
 
@@ -92,10 +92,10 @@ public final class BackupWriter {
     public void chooseParent() throws IOException {
         parent =
                 series.isPresent()
-                        ? series.get().base(origin.orElseThrow(), order.keep())
+                        ? series.get().findParent(origin.orElseThrow(), parameters.keep())
                         : Optional.empty();
         // Before it is read, so that another server's retention leaves it alone.
-        draft.write(BackupDirectory.MANIFEST, manifest(Map.of(), 0));
+        draft.write(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
     }
 
     /**
@@ -108,22 +108,22 @@ public final class BackupWriter {
         if (parent.isEmpty()) {
             return Optional.empty();
         }
-        var base = parent.get();
-        var found = Verification.of(base, progress);
-        if (found.result() == Verification.Integrity.INTACT) {
+        var parentBackup = parent.get();
+        var verification = BackupVerification.of(parentBackup, progress);
+        if (verification.result() == BackupVerification.Integrity.INTACT) {
             return Optional.empty();
         }
         parent = Optional.empty();
         return Optional.of(
                 "%s is damaged (%s), so this is a full backup"
-                        .formatted(base.name(), String.join("; ", found.problems())));
+                        .formatted(parentBackup.name(), String.join("; ", verification.problems())));
     }
 
     /** Returns the image that a disk is based on, relative to this backup. */
-    public Optional<Path> base(String disk) {
+    public Optional<Path> backingImage(String disk) {
         var image = disk + ".qcow2";
-        return parent.filter(base -> base.images().contains(image))
-                .map(base -> Path.of("..", base.name(), image));
+        return parent.filter(parentBackup -> parentBackup.imageNames().contains(image))
+                .map(parentBackup -> Path.of("..", parentBackup.name(), image));
     }
 
     /** Notes that no disk differs from its base. */
@@ -132,13 +132,13 @@ public final class BackupWriter {
     }
 
     /** Finds a free name: another cluster may back up a VM of the same name in the same second. */
-    private static Path reserve(Path wanted) throws IOException {
+    private static Path reserveDirectory(Path requestedPath) throws IOException {
         for (int n = 1; ; n++) {
-            var path = n == 1 ? wanted : Path.of(wanted + "-" + n);
+            var path = n == 1 ? requestedPath : Path.of(requestedPath + "-" + n);
             try {
                 if (!Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
                     Files.createDirectory(
-                            unfinished(path),
+                            unfinishedPath(path),
                             PosixFilePermissions.asFileAttribute(
                                     PosixFilePermissions.fromString("rwx------")));
                     return path;
@@ -149,8 +149,8 @@ public final class BackupWriter {
         }
     }
 
-    private static Path unfinished(Path path) {
-        return Path.of(path + BackupDirectory.UNFINISHED);
+    private static Path unfinishedPath(Path path) {
+        return Path.of(path + BackupDirectory.UNFINISHED_SUFFIX);
     }
 
     /** Returns where the complete backup will be. */
@@ -159,7 +159,7 @@ public final class BackupWriter {
     }
 
     /** Returns the file to write a disk to. */
-    public Path image(String disk) {
+    public Path imagePath(String disk) {
         return draft.path().resolve(disk + ".qcow2");
     }
 
@@ -167,16 +167,16 @@ public final class BackupWriter {
     public void touch() {
         var _ =
                 draft.path()
-                        .resolve(BackupDirectory.MANIFEST)
+                        .resolve(BackupDirectory.MANIFEST_FILE)
                         .toFile()
                         .setLastModified(System.currentTimeMillis());
     }
 
     /** Frees the space of abandoned attempts, if possible. */
-    public void removeAbandoned() {
+    public void removeAbandonedBackups() {
         try {
             if (series.isPresent()) {
-                removed.addAll(
+                removedBackups.addAll(
                         series.get()
                                 .removeAbandoned(
                                         Files.getLastModifiedTime(draft.path()).toInstant()));
@@ -188,49 +188,49 @@ public final class BackupWriter {
 
     /** Adds the specification and the checksums. After this the backup survives a power cut. */
     public void complete(long restoredBytes, Consumer<ByteCount> progress) throws IOException {
-        var spec = (ObjectNode) Mappers.PLAIN.readTree(order.specification());
-        draft.write(BackupDirectory.SPECIFICATION, draft.withImages(spec, path));
+        var spec = (ObjectNode) Mappers.PLAIN.readTree(parameters.specification());
+        draft.write(BackupDirectory.SPEC_FILE, draft.withImages(spec, path));
         var files =
-                Stream.concat(draft.images().stream(), Stream.of(BackupDirectory.SPECIFICATION))
+                Stream.concat(draft.imageNames().stream(), Stream.of(BackupDirectory.SPEC_FILE))
                         .map(draft.path()::resolve)
                         .toList();
-        var blocks =
-                Checksum.bytesOf(
+        var blockListener =
+                Checksum.cumulativeProgress(
                         files.stream().mapToLong(file -> file.toFile().length()).sum(), progress);
-        var sums = new HashMap<String, Checksum>();
+        var checksums = new HashMap<String, Checksum>();
         for (var file : files) {
             DurableFile.force(file);
-            sums.put(file.getFileName().toString(), Checksum.of(file, blocks));
+            checksums.put(file.getFileName().toString(), Checksum.of(file, blockListener));
         }
-        draft.write(BackupDirectory.MANIFEST, manifest(sums, restoredBytes));
-        DurableFile.force(draft.path().resolve(BackupDirectory.MANIFEST));
+        draft.write(BackupDirectory.MANIFEST_FILE, manifest(checksums, restoredBytes));
+        DurableFile.force(draft.path().resolve(BackupDirectory.MANIFEST_FILE));
         DurableFile.force(draft.path());
         Files.move(draft.path(), path, StandardCopyOption.ATOMIC_MOVE);
         DurableFile.force(path.resolveSibling(""));
     }
 
     /** Applies retention. The new backup is good even if that fails. */
-    public BackupSeries.Pruned prune(RemovalGuard guard) {
+    public BackupSeries.PruneResult prune(RemovalGuard guard) {
         var warnings = new ArrayList<String>();
-        if (order.keep() > 0 && series.isEmpty()) {
-            warnings.add(RETENTION_PAUSED);
-        } else if (order.keep() > 0) {
+        if (parameters.keep() > 0 && series.isEmpty()) {
+            warnings.add(RETENTION_PAUSED_WARNING);
+        } else if (parameters.keep() > 0) {
             try {
                 var pruned =
                         series.orElseThrow()
                                 .prune(
                                         new BackupDirectory(path),
-                                        order.keep(),
-                                        order.needed(),
+                                        parameters.keep(),
+                                        parameters.protectedDirectories(),
                                         guard);
-                removed.addAll(pruned.removed());
+                removedBackups.addAll(pruned.removed());
                 warnings.addAll(pruned.warnings());
             } catch (IOException | UncheckedIOException e) {
                 warnings.add("older backups were not removed: cannot read " + e.getMessage());
             }
         }
-        removed.forEach(name -> LOG.info("Removed backup {}", path.resolveSibling(name)));
-        return new BackupSeries.Pruned(List.copyOf(removed), warnings);
+        removedBackups.forEach(name -> LOG.info("Removed backup {}", path.resolveSibling(name)));
+        return new BackupSeries.PruneResult(List.copyOf(removedBackups), warnings);
     }
 
     /** Removes what was written, unless the backup is complete. */

@@ -12,7 +12,7 @@ import java.util.function.LongConsumer;
 
 /** Length and SHA-256 of a file. */
 public record Checksum(long bytes, String sha256) {
-    private static final int BUFFER = 1 << 20;
+    private static final int BUFFER_BYTES = 1 << 20;
 
     /**
      * Reads the whole file.
@@ -22,7 +22,7 @@ public record Checksum(long bytes, String sha256) {
     public static Checksum of(Path file, LongConsumer progress) throws IOException {
         try (var in = Files.newInputStream(file)) {
             var digest = NativeDigest.of("SHA-256");
-            var buffer = new byte[BUFFER];
+            var buffer = new byte[BUFFER_BYTES];
             long bytes = 0;
             for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
                 digest.update(buffer, 0, n);
@@ -34,8 +34,8 @@ public record Checksum(long bytes, String sha256) {
     }
 
     /** Adds up block lengths, and reports the sum after each block. */
-    public static LongConsumer bytesOf(long total, Consumer<ByteCount> progress) {
-        var done = new AtomicLong();
-        return block -> progress.accept(new ByteCount(done.addAndGet(block), total));
+    public static LongConsumer cumulativeProgress(long total, Consumer<ByteCount> progress) {
+        var bytesRead = new AtomicLong();
+        return blockLength -> progress.accept(new ByteCount(bytesRead.addAndGet(blockLength), total));
     }
 }

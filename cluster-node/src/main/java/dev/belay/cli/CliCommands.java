@@ -35,8 +35,8 @@ public final class CliCommands {
     /**
      * Lets a command line, with the commands that it has by now, say in few words what is wrong.
      */
-    public static CommandLine plainErrors(CommandLine line) {
-        return line.setParameterExceptionHandler(new UsageErrorHandler());
+    public static CommandLine withConciseErrors(CommandLine commandLine) {
+        return commandLine.setParameterExceptionHandler(new UsageErrorHandler());
     }
 
     public static List<Object> all(Environment environment) {
@@ -62,31 +62,31 @@ public final class CliCommands {
     }
 
     /** Translates what people type out of habit from other tools. */
-    public static String[] usual(String... typed) {
-        var words = new ArrayList<>(List.of(typed));
-        if (words.size() > 1
-                && words.getFirst().equals("node")
+    public static String[] expandAliases(String... rawArgs) {
+        var args = new ArrayList<>(List.of(rawArgs));
+        if (args.size() > 1
+                && args.getFirst().equals("node")
                 && Set.of("list", "ls", "show", "load", "add", "remove", "rm")
-                        .contains(words.get(1))) {
-            words.set(0, "server");
+                        .contains(args.get(1))) {
+            args.set(0, "server");
         }
-        if (words.size() > 1
-                && Set.of("server", "image", "user", "token").contains(words.getFirst())) {
-            words.set(
+        if (args.size() > 1
+                && Set.of("server", "image", "user", "token").contains(args.getFirst())) {
+            args.set(
                     1,
-                    Map.of("ls", "list", "rm", "remove").getOrDefault(words.get(1), words.get(1)));
+                    Map.of("ls", "list", "rm", "remove").getOrDefault(args.get(1), args.get(1)));
         }
         // This command's -o names a file.
-        for (int k = 0; k < words.size() && !words.contains("screenshot"); k++) {
-            if (Set.of("-o", "--output").contains(words.get(k))
-                    && k + 1 < words.size()
-                    && words.get(k + 1).equals("json")) {
-                words.remove(k + 1);
-                words.set(k, "--json");
-            } else if (Set.of("-ojson", "-o=json", "--output=json").contains(words.get(k))) {
-                words.set(k, "--json");
+        for (int i = 0; i < args.size() && !args.contains("screenshot"); i++) {
+            if (Set.of("-o", "--output").contains(args.get(i))
+                    && i + 1 < args.size()
+                    && args.get(i + 1).equals("json")) {
+                args.remove(i + 1);
+                args.set(i, "--json");
+            } else if (Set.of("-ojson", "-o=json", "--output=json").contains(args.get(i))) {
+                args.set(i, "--json");
             }
         }
-        return words.toArray(String[]::new);
+        return args.toArray(String[]::new);
     }
 }

@@ -13,102 +13,102 @@ import org.jspecify.annotations.Nullable;
  * for each mistake.
  */
 public final class ConfigErrors {
-    private static final int LONGEST = 80;
+    private static final int MAX_QUOTED_LENGTH = 80;
 
     /**
-     * @param included the file with the line, if it is not the configuration itself; else empty
+     * @param filePrefix the file with the line, if it is not the configuration itself; else empty
      * @param line from 1 on; 0: it is about no single line
-     * @param lasts whether only an edit of the file helps; otherwise it may be over by itself, as
+     * @param isPermanent whether only an edit of the file helps; otherwise it may be over by itself, as
      *     when a disk is mounted late
      */
-    private record Mistake(String included, int line, String what, boolean lasts) {
-        String inWords() {
-            return line > 0 ? "%sline %d: %s".formatted(included, line, what) : what;
+    private record ConfigError(String filePrefix, int line, String message, boolean isPermanent) {
+        String format() {
+            return line > 0 ? "%sline %d: %s".formatted(filePrefix, line, message) : message;
         }
     }
 
-    private final List<Mistake> all = new ArrayList<>();
-    private final String file;
+    private final List<ConfigError> errors = new ArrayList<>();
+    private final String mainFile;
 
     /**
-     * @param file the configuration, which may include others
+     * @param mainFile the configuration, which may include others
      */
-    ConfigErrors(String file) {
-        this.file = file;
+    ConfigErrors(String mainFile) {
+        this.mainFile = mainFile;
     }
 
-    void add(int line, String what) {
-        all.add(new Mistake("", line, what, true));
+    void add(int line, String message) {
+        errors.add(new ConfigError("", line, message, true));
     }
 
-    void add(ConfigOrigin origin, String what) {
-        add(origin, what, true);
+    void add(ConfigOrigin origin, String message) {
+        add(origin, message, true);
     }
 
     /**
      * @param key the whole path of the setting that is wrong
-     * @param what follows the key and a colon
+     * @param message follows the key and a colon
      */
-    public void add(Config config, String key, String what) {
-        add(config.getValue(key).origin(), key + ": " + what, true);
+    public void add(Config config, String key, String message) {
+        add(config.getValue(key).origin(), key + ": " + message, true);
     }
 
     /** The setting is right, but what it names cannot be used now. */
-    public void addForNow(Config config, String key, String what) {
-        add(config.getValue(key).origin(), key + ": " + what, false);
+    public void addTransient(Config config, String key, String message) {
+        add(config.getValue(key).origin(), key + ": " + message, false);
     }
 
-    private void add(ConfigOrigin origin, String what, boolean lasts) {
-        var in = origin.filename();
+    private void add(ConfigOrigin origin, String message, boolean isPermanent) {
+        var originFile = origin.filename();
         // What is wrong only together with something else may be a default, which has no line here.
         boolean isDefault = origin.resource() != null;
-        all.add(
-                new Mistake(
-                        in == null || in.equals(file) || isDefault ? "" : in + ", ",
+        errors.add(
+                new ConfigError(
+                        originFile == null || originFile.equals(mainFile) || isDefault ? "" : originFile + ", ",
                         isDefault ? 0 : Math.max(0, origin.lineNumber()),
-                        what,
-                        lasts));
+                        message,
+                        isPermanent));
     }
 
     /** What HOCON's own reader says: its first sentence without the place, which is told here. */
     void add(ConfigException e) {
         @Nullable ConfigOrigin origin = e.origin();
-        var said =
+        var message =
                 String.valueOf(e.getMessage())
                         .replaceFirst("(?s) \\(if you (intended|want) .*", "");
         if (origin == null) {
-            add(0, said);
+            add(0, message);
         } else {
-            var place = origin.description() + ": ";
-            add(origin, said.startsWith(place) ? said.substring(place.length()) : said);
+            var locationPrefix = origin.description() + ": ";
+            add(origin, message.startsWith(locationPrefix) ? message.substring(locationPrefix.length()) : message);
         }
     }
 
-    void addAll(ConfigErrors others) {
-        all.addAll(others.all);
+    void addAll(ConfigErrors other) {
+        errors.addAll(other.errors);
     }
 
     boolean isEmpty() {
-        return all.isEmpty();
+        return errors.isEmpty();
     }
 
     /** Whether a later start may succeed with the same file. */
-    boolean mayPass() {
-        return all.stream().noneMatch(Mistake::lasts);
+    boolean areAllTransient() {
+        return errors.stream().noneMatch(ConfigError::isPermanent);
     }
 
     /** Each in a sentence, in the order of the file. */
-    List<String> inWords() {
-        return all.stream()
-                .sorted(Comparator.comparing(Mistake::included).thenComparing(Mistake::line))
-                .map(Mistake::inWords)
+    List<String> messages() {
+        return errors.stream()
+                .sorted(Comparator.comparing(ConfigError::filePrefix).thenComparing(ConfigError::line))
+                .map(ConfigError::format)
                 .distinct()
                 .toList();
     }
 
     /** A text from the file, to be quoted in a line of a log. */
-    static String shown(String text) {
-        var plain = text.replaceAll("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]", "?");
-        return "'" + (plain.length() <= LONGEST ? plain : plain.substring(0, LONGEST) + "…") + "'";
+    static String quote(String text) {
+        var sanitized = text.replaceAll("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]", "?");
+        return "'" + (sanitized.length() <= MAX_QUOTED_LENGTH ? sanitized : sanitized.substring(0, MAX_QUOTED_LENGTH) + "…") + "'";
     }
 }

@@ -7,7 +7,7 @@ import com.typesafe.config.ConfigParseOptions;
 import com.typesafe.config.ConfigResolveOptions;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.http.Endpoint;
-import dev.belay.input.FileText;
+import dev.belay.input.TextDecoder;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -21,21 +21,21 @@ import java.util.regex.Pattern;
  *
  * @param config all settings, with their defaults
  * @param nodes those of the cluster, and which of them this is
- * @param roster what this node knows of the journal's list of them; empty: the configuration has
+ * @param savedMembers what this node knows of the journal's list of them; empty: the configuration has
  *     the list
  */
 public record ConfigFile(
         Config config,
         NodeDirectory nodes,
-        Optional<SavedMembers> roster,
+        Optional<SavedMembers> savedMembers,
         FenceAgents fenceAgents,
         Endpoint endpoint) {
-    private static final String DEFAULTS = "belay-defaults.conf";
+    private static final String DEFAULTS_RESOURCE = "belay-defaults.conf";
 
     /** The end of a line on old Macs, which HOCON takes for a blank. */
-    private static final Pattern LONE_RETURN = Pattern.compile("\r(?!\n)");
+    private static final Pattern LONE_CARRIAGE_RETURN = Pattern.compile("\r(?!\n)");
 
-    private static final String ALONE =
+    private static final String STANDALONE_CONFIG =
             """
             belay.node.name = this-machine
             belay.cluster.nodes = [ { name = this-machine, address = 127.0.0.1, role = server } ]
@@ -44,112 +44,112 @@ public record ConfigFile(
     /**
      * What is in a file.
      *
-     * @param isPlain whether HOCON's own reader, which finds files that this one includes, would
+     * @param isUnmodified whether HOCON's own reader, which finds files that this one includes, would
      *     see the same
      */
-    private record Content(String text, boolean isPlain) {
+    private record Content(String text, boolean isUnmodified) {
         static Content of(byte[] bytes) {
-            var plain = new String(bytes, StandardCharsets.UTF_8);
+            var rawText = new String(bytes, StandardCharsets.UTF_8);
             try {
-                var text = LONE_RETURN.matcher(FileText.of(bytes)).replaceAll("\n");
-                return new Content(text, text.equals(plain));
-            } catch (FileText.Unreadable _) {
+                var text = LONE_CARRIAGE_RETURN.matcher(TextDecoder.decode(bytes)).replaceAll("\n");
+                return new Content(text, text.equals(rawText));
+            } catch (TextDecoder.UnreadableInputException _) {
                 // In a comment that does no harm, and anywhere else it is found later.
-                return new Content(plain, true);
+                return new Content(rawText, true);
             }
         }
     }
 
     /**
-     * @throws BadConfiguration it cannot be read, or has mistakes
+     * @throws InvalidConfigException it cannot be read, or has mistakes
      */
     public static ConfigFile read(Path file) {
-        var mistakes = new ConfigErrors(file.toFile().getPath());
+        var errors = new ConfigErrors(file.toFile().getPath());
         try {
             var content = Content.of(Files.readAllBytes(file));
-            var own = parse(file, content, mistakes);
-            return check(own, content.text(), file.toString(), mistakes);
+            var userConfig = parse(file, content, errors);
+            return validate(userConfig, content.text(), file.toString(), errors);
         } catch (IOException _) {
-            mistakes.add(0, "the configuration file is missing or unreadable");
-            throw new BadConfiguration(file.toString(), mistakes);
+            errors.add(0, "the configuration file is missing or unreadable");
+            throw new InvalidConfigException(file.toString(), errors);
         }
     }
 
     /** The defaults, of a server that is alone: for who looks at a machine without a file. */
     public static ConfigFile unconfigured() {
-        var alone = ConfigFactory.parseString(ALONE);
-        var name = "the environment";
+        var standalone = ConfigFactory.parseString(STANDALONE_CONFIG);
+        var sourceName = "the environment";
         try {
-            return check(alone, ALONE, name, new ConfigErrors(name));
-        } catch (BadConfiguration _) {
+            return validate(standalone, STANDALONE_CONFIG, sourceName, new ConfigErrors(sourceName));
+        } catch (InvalidConfigException _) {
             // Who looks at a machine sees it all the same. The node itself tells what is wrong.
             var noEnvironment = ConfigResolveOptions.defaults().setUseSystemEnvironment(false);
-            return check(
-                    defaults(alone).resolve(noEnvironment), ALONE, name, new ConfigErrors(name));
+            return validate(
+                    withDefaults(standalone).resolve(noEnvironment), STANDALONE_CONFIG, sourceName, new ConfigErrors(sourceName));
         }
     }
 
-    private static Config defaults(Config own) {
-        return own.withFallback(ConfigFactory.parseResources(DEFAULTS));
+    private static Config withDefaults(Config userConfig) {
+        return userConfig.withFallback(ConfigFactory.parseResources(DEFAULTS_RESOURCE));
     }
 
     /** A time that may also be switched off, which is empty here. */
-    public Optional<Duration> timeOrOff(String key) {
+    public Optional<Duration> optionalDuration(String key) {
         return DurationSetting.isOff(config.getString(key))
                 ? Optional.empty()
                 : Optional.of(config.getDuration(key));
     }
 
-    private static Config parse(Path file, Content content, ConfigErrors mistakes) {
-        var name = file.toString();
-        boolean isHocon = !name.endsWith(".properties");
+    private static Config parse(Path file, Content content, ConfigErrors errors) {
+        var sourceName = file.toString();
+        boolean isHocon = !sourceName.endsWith(".properties");
         try {
-            var own =
-                    content.isPlain()
+            var userConfig =
+                    content.isUnmodified()
                             ? ConfigFactory.parseFile(file.toFile())
                             : ConfigFactory.parseString(
                                     content.text(),
-                                    ConfigParseOptions.defaults().setOriginDescription(name));
+                                    ConfigParseOptions.defaults().setOriginDescription(sourceName));
             if (isHocon) {
-                HoconTypos.misread(content.text(), mistakes);
+                HoconTypos.findSilentErrors(content.text(), errors);
             }
-            return own;
+            return userConfig;
         } catch (ConfigException e) {
             if (isHocon) {
-                HoconTypos.refused(content.text(), mistakes);
+                HoconTypos.explainParseFailure(content.text(), errors);
             }
-            if (mistakes.isEmpty()) {
-                mistakes.add(e);
+            if (errors.isEmpty()) {
+                errors.add(e);
             }
-            throw new BadConfiguration(name, mistakes);
+            throw new InvalidConfigException(sourceName, errors);
         }
     }
 
-    private static ConfigFile check(Config own, String text, String name, ConfigErrors mistakes) {
+    private static ConfigFile validate(Config userConfig, String text, String sourceName, ConfigErrors errors) {
         try {
-            var config = defaults(own).resolve();
-            var keys = new KeyCheck(config, mistakes);
-            keys.outside(text);
-            keys.inside();
-            Networks.check(config, mistakes);
-            new SettingConstraints(config, mistakes).check();
-            var list = new NodeList(config, mistakes);
-            var nodes = list.read();
+            var config = withDefaults(userConfig).resolve();
+            var keyCheck = new KeyCheck(config, errors);
+            keyCheck.checkTopLevelKeys(text);
+            keyCheck.checkBelaySettings();
+            BridgeSettings.check(config, errors);
+            new SettingConstraints(config, errors).check();
+            var nodeListReader = new NodeListReader(config, errors);
+            var nodes = nodeListReader.read();
             // Whoever corrects /etc/hosts need not touch the file.
-            nodes.flatMap(new NameResolutionCheck(NameResolutionCheck::quickly)::fault)
-                    .ifPresent(why -> mistakes.addForNow(config, "belay.cluster.nodes", why));
-            var agents = FenceAgents.read(config, nodes, list.roster().isEmpty(), mistakes);
-            var endpoint = EndpointSettings.read(config, mistakes);
-            if (mistakes.isEmpty()) {
+            nodes.flatMap(new NameResolutionCheck(NameResolutionCheck::resolveWithTimeout)::validate)
+                    .ifPresent(reason -> errors.addTransient(config, "belay.cluster.nodes", reason));
+            var agents = FenceAgents.readAgent(config, nodes, nodeListReader.savedMembers().isEmpty(), errors);
+            var endpoint = EndpointSettings.read(config, errors);
+            if (errors.isEmpty()) {
                 return new ConfigFile(
-                        config, nodes.orElseThrow(), list.roster(), agents, endpoint.orElseThrow());
+                        config, nodes.orElseThrow(), nodeListReader.savedMembers(), agents, endpoint.orElseThrow());
             }
         } catch (ConfigException e) {
             // A value of the wrong kind, say, is found as a mistake, and then missed by others.
-            if (mistakes.isEmpty()) {
-                mistakes.add(e);
+            if (errors.isEmpty()) {
+                errors.add(e);
             }
         }
-        throw new BadConfiguration(name, mistakes);
+        throw new InvalidConfigException(sourceName, errors);
     }
 }

@@ -12,14 +12,14 @@ import java.util.regex.Pattern;
  * A length of time. HOCON's reader takes a number without a unit for milliseconds, and so did
  * Belay, so such a number is refused only where nobody can have meant that.
  *
- * @param plainFrom from how much on a number without a unit may be one of milliseconds
- * @param wholeSeconds whether it then has to be a number of whole seconds: 3600 is an hour to who
+ * @param minUnitlessMillis from how much on a number without a unit may be one of milliseconds
+ * @param requiresWholeSeconds whether it then has to be a number of whole seconds: 3600 is an hour to who
  *     writes it
  */
-record DurationSetting(long plainFrom, boolean wholeSeconds) implements SettingType {
+record DurationSetting(long minUnitlessMillis, boolean requiresWholeSeconds) implements SettingType {
     private static final Pattern NUMBER_AND_UNIT =
             Pattern.compile("([0-9]{1,12}(?:\\.[0-9]{1,9})?)\\s*(\\p{L}*)");
-    private static final String KEY = "span";
+    private static final String DUMMY_KEY = "span";
 
     /** For what takes seconds or longer. */
     static DurationSetting ofSeconds() {
@@ -32,13 +32,13 @@ record DurationSetting(long plainFrom, boolean wholeSeconds) implements SettingT
     }
 
     /** For what may be a part of a second. */
-    static DurationSetting ofMillis(long plainFrom) {
-        return new DurationSetting(plainFrom, false);
+    static DurationSetting ofMillis(long minUnitlessMillis) {
+        return new DurationSetting(minUnitlessMillis, false);
     }
 
     /** The same for a setting that may also be switched off. */
     SettingType orOff() {
-        return text -> isOff(text) ? Optional.empty() : fault(text);
+        return text -> isOff(text) ? Optional.empty() : validate(text);
     }
 
     static boolean isOff(String text) {
@@ -49,41 +49,41 @@ record DurationSetting(long plainFrom, boolean wholeSeconds) implements SettingT
     }
 
     @Override
-    public Optional<String> fault(String text) {
-        var parts = NUMBER_AND_UNIT.matcher(text.strip());
-        if (!parts.matches()) {
-            return Optional.of("must be a duration such as 30s, not " + ConfigErrors.shown(text));
+    public Optional<String> validate(String text) {
+        var matcher = NUMBER_AND_UNIT.matcher(text.strip());
+        if (!matcher.matches()) {
+            return Optional.of("must be a duration such as 30s, not " + ConfigErrors.quote(text));
         }
-        var number = parts.group(1);
-        var unit = parts.group(2);
+        var number = matcher.group(1);
+        var unit = matcher.group(2);
         if (unit.isEmpty()) {
-            return isOfMillis(Double.parseDouble(number))
+            return isPlausibleAsMillis(Double.parseDouble(number))
                     ? Optional.empty()
                     : Optional.of(
                             "%s without a unit means milliseconds; use %1$ss".formatted(number));
         }
-        return isKnown(text)
+        return isParsable(text)
                 ? Optional.empty()
                 : Optional.of(
                         "unknown unit '%s'; use %s%s"
-                                .formatted(unit, number, meant(unit.toLowerCase(Locale.ROOT))));
+                                .formatted(unit, number, suggestUnit(unit.toLowerCase(Locale.ROOT))));
     }
 
-    private boolean isOfMillis(double number) {
+    private boolean isPlausibleAsMillis(double number) {
         return number == 0
-                || (number >= plainFrom
-                        && !(wholeSeconds && number % Duration.ofSeconds(1).toMillis() != 0));
+                || (number >= minUnitlessMillis
+                        && !(requiresWholeSeconds && number % Duration.ofSeconds(1).toMillis() != 0));
     }
 
-    private static boolean isKnown(String text) {
+    private static boolean isParsable(String text) {
         try {
-            return !ConfigFactory.parseMap(Map.of(KEY, text)).getDuration(KEY).isNegative();
+            return !ConfigFactory.parseMap(Map.of(DUMMY_KEY, text)).getDuration(DUMMY_KEY).isNegative();
         } catch (ConfigException | ArithmeticException _) {
             return false;
         }
     }
 
-    private static String meant(String unit) {
+    private static String suggestUnit(String unit) {
         if (unit.startsWith("ms") || unit.startsWith("mil")) {
             return "ms";
         }

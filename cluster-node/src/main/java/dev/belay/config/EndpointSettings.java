@@ -2,8 +2,8 @@ package dev.belay.config;
 
 import com.typesafe.config.Config;
 import dev.belay.http.Endpoint;
-import dev.belay.http.Gate;
-import dev.belay.http.Token;
+import dev.belay.http.SharedTokenAuth;
+import dev.belay.http.SharedToken;
 import dev.belay.tls.ServerCertificate;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -14,75 +14,75 @@ import javax.net.ssl.SSLContext;
 final class EndpointSettings {
     private static final String ADDRESS = "belay.http.address";
     private static final String PORT = "belay.http.port";
-    private static final String TOKEN = "belay.http.token-file";
-    private static final String REMOTE = "belay.http.remote";
+    private static final String TOKEN_FILE = "belay.http.token-file";
+    private static final String ALLOW_REMOTE = "belay.http.remote";
     private static final String CERTIFICATE = "belay.http.certificate";
-    private static final String KEY = "belay.http.certificate-key";
+    private static final String CERTIFICATE_KEY = "belay.http.certificate-key";
 
     private final Config config;
-    private final ConfigErrors mistakes;
+    private final ConfigErrors errors;
 
-    private EndpointSettings(Config config, ConfigErrors mistakes) {
+    private EndpointSettings(Config config, ConfigErrors errors) {
         this.config = config;
-        this.mistakes = mistakes;
+        this.errors = errors;
     }
 
     /** Empty: there are mistakes, here or elsewhere, which are gathered. */
-    static Optional<Endpoint> read(Config config, ConfigErrors mistakes) {
-        var settings = new EndpointSettings(config, mistakes);
-        var token = settings.file(TOKEN).flatMap(settings::token);
-        var tls = settings.tls();
-        if (mistakes.isEmpty() && config.getBoolean(REMOTE) && token.isEmpty()) {
-            mistakes.add(
+    static Optional<Endpoint> read(Config config, ConfigErrors errors) {
+        var reader = new EndpointSettings(config, errors);
+        var token = reader.configuredFile(TOKEN_FILE).flatMap(reader::readToken);
+        var tls = reader.readTlsContext();
+        if (errors.isEmpty() && config.getBoolean(ALLOW_REMOTE) && token.isEmpty()) {
+            errors.add(
                     config,
-                    REMOTE,
-                    TOKEN + " must also be set, or anyone could control the cluster");
+                    ALLOW_REMOTE,
+                    TOKEN_FILE + " must also be set, or anyone could control the cluster");
         }
-        return mistakes.isEmpty()
+        return errors.isEmpty()
                 ? Optional.of(
                         new Endpoint(
-                                HostAddress.alone(config.getString(ADDRESS)),
+                                HostAddress.withoutBrackets(config.getString(ADDRESS)),
                                 config.getInt(PORT),
-                                new Gate(token),
+                                new SharedTokenAuth(token),
                                 tls))
                 : Optional.empty();
     }
 
-    private Optional<Token> token(Path file) {
-        return read(TOKEN, () -> Token.read(file));
+    private Optional<SharedToken> readToken(Path file) {
+        return read(TOKEN_FILE, () -> SharedToken.read(file));
     }
 
-    private Optional<SSLContext> tls() {
-        var certificate = file(CERTIFICATE);
-        var key = file(KEY);
-        if (certificate.isPresent() != key.isPresent()) {
-            mistakes.add(
+    private Optional<SSLContext> readTlsContext() {
+        var certificateFile = configuredFile(CERTIFICATE);
+        var keyFile = configuredFile(CERTIFICATE_KEY);
+        if (certificateFile.isPresent() != keyFile.isPresent()) {
+            errors.add(
                     config,
-                    certificate.isPresent() ? CERTIFICATE : KEY,
-                    "%s must also be set".formatted(certificate.isPresent() ? KEY : CERTIFICATE));
+                    certificateFile.isPresent() ? CERTIFICATE : CERTIFICATE_KEY,
+                    "%s must also be set".formatted(certificateFile.isPresent() ? CERTIFICATE_KEY : CERTIFICATE));
             return Optional.empty();
         }
-        return certificate.flatMap(
-                file -> read(CERTIFICATE, () -> ServerCertificate.read(file, key.orElseThrow())));
+        return certificateFile.flatMap(
+                file -> read(CERTIFICATE, () -> ServerCertificate.read(file, keyFile.orElseThrow())));
     }
 
-    private Optional<Path> file(String path) {
-        return Optional.of(config.getString(path)).filter(file -> !file.isEmpty()).map(Path::of);
+    private Optional<Path> configuredFile(String setting) {
+        return Optional.of(config.getString(setting)).filter(file -> !file.isEmpty()).map(Path::of);
     }
 
-    private interface Reading<T> {
-        T read() throws IOException;
+    private interface FileLoader<T> {
+        T load() throws IOException;
     }
 
     /** A file may be there later, and be another one. So these do not keep a node from trying. */
-    private <T> Optional<T> read(String path, Reading<T> reading) {
+    private <T> Optional<T> read(String setting, FileLoader<T> loader) {
         try {
-            return Optional.of(reading.read());
+            return Optional.of(loader.load());
         } catch (IllegalArgumentException e) {
-            mistakes.addForNow(config, path, String.valueOf(e.getMessage()));
+            errors.addTransient(config, setting, String.valueOf(e.getMessage()));
         } catch (IOException e) {
             // Its message is often only the file's name.
-            mistakes.addForNow(config, path, "cannot read the file: " + e);
+            errors.addTransient(config, setting, "cannot read the file: " + e);
         }
         return Optional.empty();
     }

@@ -16,7 +16,7 @@ public record FenceAgentSettings(String program, Duration timeout, Map<String, S
      * Most agents try for 20 s to switch off, after they have logged in, and some wait a while
      * longer. Nothing waits for an agent.
      */
-    public static final Duration TIMEOUT = Duration.ofSeconds(60);
+    public static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(60);
 
     public FenceAgentSettings {
         options = Collections.unmodifiableMap(new TreeMap<>(options));

@@ -19,62 +19,62 @@ import java.util.TreeMap;
  * Reads {@code belay.fencing.agents}.
  *
  * @param agents by the server that each switches off
- * @param forNobody names of agents for which there is no server, any more perhaps
+ * @param unknownServers names of agents for which there is no server, any more perhaps
  */
-public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<String> forNobody) {
+public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<String> unknownServers) {
     private static final String AGENTS = "belay.fencing.agents";
     private static final String PROGRAM = "program";
     private static final String TIMEOUT = "timeout";
     private static final String OPTIONS = "options";
-    private static final List<String> KEYS = List.of(PROGRAM, TIMEOUT, OPTIONS);
+    private static final List<String> ALLOWED_KEYS = List.of(PROGRAM, TIMEOUT, OPTIONS);
 
     public FenceAgents {
         agents = Map.copyOf(agents);
-        forNobody = List.copyOf(forNobody);
+        unknownServers = List.copyOf(unknownServers);
     }
 
     /**
      * @param nodes empty: they have mistakes
-     * @param isListed whether the configuration names the nodes. Otherwise they come and go while
+     * @param hasStaticNodeList whether the configuration names the nodes. Otherwise they come and go while
      *     it stays as it is
      */
-    static FenceAgents read(
-            Config config, Optional<NodeDirectory> nodes, boolean isListed, ConfigErrors mistakes) {
-        if (!(config.getValue(AGENTS) instanceof ConfigObject all)) {
-            mistakes.add(config, AGENTS, "must have the form { <server> { program = … } }");
+    static FenceAgents readAgent(
+            Config config, Optional<NodeDirectory> nodes, boolean hasStaticNodeList, ConfigErrors errors) {
+        if (!(config.getValue(AGENTS) instanceof ConfigObject section)) {
+            errors.add(config, AGENTS, "must have the form { <server> { program = … } }");
             return new FenceAgents(Map.of(), List.of());
         }
         var agents = new HashMap<ServerName, FenceAgentSettings>();
-        for (var entry : all.entrySet()) {
-            var path = path(AGENTS, entry.getKey());
+        for (var entry : section.entrySet()) {
+            var path = childPath(AGENTS, entry.getKey());
             if (entry.getValue() instanceof ConfigObject agent) {
-                read(config, path, agent, mistakes)
-                        .ifPresent(read ->
-                                name(entry.getKey(), entry.getValue(), mistakes)
-                                        .ifPresent(server -> agents.put(server, read)));
+                readAgent(config, path, agent, errors)
+                        .ifPresent(settings ->
+                                parseServerName(entry.getKey(), entry.getValue(), errors)
+                                        .ifPresent(server -> agents.put(server, settings)));
             } else {
-                mistakes.add(config, path, "must have the form { program = … }");
+                errors.add(config, path, "must have the form { program = … }");
             }
         }
-        var others = nodes.map(known -> forNobody(all, known)).orElse(List.of());
-        if (isListed) {
-            nodes.ifPresent(known -> refuseSlips(config, all, others, known, mistakes));
+        var unknownServers = nodes.map(directory -> findUnknownServers(section, directory)).orElse(List.of());
+        if (hasStaticNodeList) {
+            nodes.ifPresent(directory -> rejectMisspelledServers(config, section, unknownServers, directory, errors));
         }
-        return new FenceAgents(agents, others);
+        return new FenceAgents(agents, unknownServers);
     }
 
-    private static Optional<ServerName> name(
-            String name, ConfigValue value, ConfigErrors mistakes) {
+    private static Optional<ServerName> parseServerName(
+            String name, ConfigValue value, ConfigErrors errors) {
         try {
             return Optional.of(new ServerName(name));
         } catch (IllegalArgumentException e) {
-            mistakes.add(value.origin(), AGENTS + ": " + e.getMessage());
+            errors.add(value.origin(), AGENTS + ": " + e.getMessage());
             return Optional.empty();
         }
     }
 
     /** The agent of a server that has left the cluster does no harm. */
-    private static List<String> forNobody(ConfigObject agents, NodeDirectory nodes) {
+    private static List<String> findUnknownServers(ConfigObject agents, NodeDirectory nodes) {
         return agents.keySet().stream()
                 .filter(name ->
                         nodes.nodes().stream().noneMatch(node -> node.name().value().equals(name)))
@@ -83,93 +83,93 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
     }
 
     /** An agent whose name is nearly that of a server without an agent is that server's. */
-    private static void refuseSlips(
+    private static void rejectMisspelledServers(
             Config config,
             ConfigObject agents,
-            List<String> unknown,
+            List<String> unknownServers,
             NodeDirectory nodes,
-            ConfigErrors mistakes) {
-        var without =
+            ConfigErrors errors) {
+        var serversWithoutAgent =
                 nodes.servers().stream()
                         .map(Node::name)
                         .map(ServerName::value)
                         .filter(server -> !agents.containsKey(server))
                         .toList();
-        unknown.forEach(name ->
-                Spelling.nearest(name, without)
-                        .ifPresent(meant ->
-                                mistakes.add(
+        unknownServers.forEach(name ->
+                Spelling.closestMatch(name, serversWithoutAgent)
+                        .ifPresent(suggestion ->
+                                errors.add(
                                         config,
-                                        path(AGENTS, name),
+                                        childPath(AGENTS, name),
                                         "no such server in belay.cluster.nodes. Did you mean %s?"
-                                                .formatted(meant))));
+                                                .formatted(suggestion))));
     }
 
-    private static Optional<FenceAgentSettings> read(
-            Config config, String path, ConfigObject agent, ConfigErrors mistakes) {
+    private static Optional<FenceAgentSettings> readAgent(
+            Config config, String path, ConfigObject agent, ConfigErrors errors) {
         for (var key : agent.keySet()) {
-            if (!KEYS.contains(key)) {
-                mistakes.add(
+            if (!ALLOWED_KEYS.contains(key)) {
+                errors.add(
                         config,
-                        path(path, key),
+                        childPath(path, key),
                         "unknown setting. A fence agent takes 'program', 'timeout' and 'options'; put the agent's parameters in 'options'");
             }
         }
-        var program = path(path, PROGRAM);
-        if (!config.hasPath(program) || config.getString(program).isBlank()) {
-            mistakes.add(agent.origin(), program + ": a program is required");
+        var programKey = childPath(path, PROGRAM);
+        if (!config.hasPath(programKey) || config.getString(programKey).isBlank()) {
+            errors.add(agent.origin(), programKey + ": a program is required");
             return Optional.empty();
         }
         return Optional.of(
                 new FenceAgentSettings(
-                        config.getString(program),
-                        timeout(config, path(path, TIMEOUT), mistakes),
-                        options(config, path(path, OPTIONS), mistakes)));
+                        config.getString(programKey),
+                        readTimeout(config, childPath(path, TIMEOUT), errors),
+                        readOptions(config, childPath(path, OPTIONS), errors)));
     }
 
-    private static Duration timeout(Config config, String path, ConfigErrors mistakes) {
+    private static Duration readTimeout(Config config, String path, ConfigErrors errors) {
         if (!config.hasPath(path)) {
-            return FenceAgentSettings.TIMEOUT;
+            return FenceAgentSettings.DEFAULT_TIMEOUT;
         }
-        var fault = DurationSetting.ofSeconds().fault(config.getString(path));
-        if (fault.isPresent()) {
-            mistakes.add(config, path, fault.get());
-            return FenceAgentSettings.TIMEOUT;
+        var error = DurationSetting.ofSeconds().validate(config.getString(path));
+        if (error.isPresent()) {
+            errors.add(config, path, error.get());
+            return FenceAgentSettings.DEFAULT_TIMEOUT;
         }
         var timeout = config.getDuration(path);
         if (!timeout.isPositive()) {
-            mistakes.add(config, path, "must be a positive duration, such as 60s");
+            errors.add(config, path, "must be a positive duration, such as 60s");
         }
         return timeout;
     }
 
-    private static Map<String, String> options(Config config, String path, ConfigErrors mistakes) {
+    private static Map<String, String> readOptions(Config config, String path, ConfigErrors errors) {
         var options = new TreeMap<String, String>();
         if (!config.hasPath(path)) {
             return options;
         }
-        if (!(config.getValue(path) instanceof ConfigObject all)) {
-            mistakes.add(config, path, "must have the form { <option> = <value> }");
+        if (!(config.getValue(path) instanceof ConfigObject section)) {
+            errors.add(config, path, "must have the form { <option> = <value> }");
             return options;
         }
-        for (var entry : all.entrySet()) {
-            var option = path(path, entry.getKey());
-            var isText =
+        for (var entry : section.entrySet()) {
+            var optionKey = childPath(path, entry.getKey());
+            var isScalar =
                     switch (entry.getValue().valueType()) {
                         case STRING, NUMBER, BOOLEAN -> true;
                         case OBJECT, LIST, NULL -> false;
                     };
             // Of a number, too, this is the text in the file: 0123 is not 123 to who reads it.
-            var value = isText ? config.getString(option) : "";
-            if (!isText || value.lines().count() > 1) {
-                mistakes.add(entry.getValue().origin(), option + ": must be a single-line string");
+            var value = isScalar ? config.getString(optionKey) : "";
+            if (!isScalar || value.lines().count() > 1) {
+                errors.add(entry.getValue().origin(), optionKey + ": must be a single-line string");
             }
             options.put(entry.getKey(), value);
         }
         return options;
     }
 
-    private static String path(String parent, String key) {
+    private static String childPath(String parent, String key) {
         return parent + "." + ConfigUtil.joinPath(key);
     }
 }

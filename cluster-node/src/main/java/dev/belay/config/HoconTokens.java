@@ -11,21 +11,21 @@ import java.util.regex.Pattern;
 final class HoconTokens {
     enum Kind {
         WORD,
-        QUOTED,
+        QUOTED_STRING,
         /** Text with a double quote in front of it and none behind it. */
-        UNCLOSED,
-        SIGN,
+        UNCLOSED_STRING,
+        SYMBOL,
         COMMENT,
         LINE_END
     }
 
     /**
      * @param text without its double quotes
-     * @param touches whether nothing is between it and the token before it
+     * @param isAdjacent whether nothing is between it and the token before it
      */
-    record Token(Kind kind, String text, int line, boolean touches) {
-        boolean is(String sign) {
-            return kind == Kind.SIGN && text.equals(sign);
+    record Token(Kind kind, String text, int line, boolean isAdjacent) {
+        boolean isSymbol(String symbol) {
+            return kind == Kind.SYMBOL && text.equals(symbol);
         }
     }
 
@@ -44,25 +44,25 @@ final class HoconTokens {
 
     private HoconTokens() {}
 
-    static List<Token> of(String text) {
+    static List<Token> tokenize(String text) {
         var tokens = new ArrayList<Token>();
-        var found = TOKEN.matcher(text);
+        var matcher = TOKEN.matcher(text);
         int line = 1;
-        boolean touches = false;
-        while (found.find()) {
+        boolean isAdjacent = false;
+        while (matcher.find()) {
             for (var kind : Kind.values()) {
-                var part = found.group(kind.ordinal() + 1);
-                if (part != null) {
-                    tokens.add(new Token(kind, bare(kind, part), line, touches));
+                var rawText = matcher.group(kind.ordinal() + 1);
+                if (rawText != null) {
+                    tokens.add(new Token(kind, stripQuotes(kind, rawText), line, isAdjacent));
                 }
             }
-            touches = !found.group().isBlank();
-            line += (int) found.group().chars().filter(c -> c == '\n').count();
+            isAdjacent = !matcher.group().isBlank();
+            line += (int) matcher.group().chars().filter(c -> c == '\n').count();
         }
         return tokens;
     }
 
-    private static String bare(Kind kind, String part) {
-        return kind == Kind.QUOTED ? part.replaceAll("^\"+|\"+$", "") : part;
+    private static String stripQuotes(Kind kind, String rawText) {
+        return kind == Kind.QUOTED_STRING ? rawText.replaceAll("^\"+|\"+$", "") : rawText;
     }
 }

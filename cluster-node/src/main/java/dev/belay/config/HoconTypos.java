@@ -14,240 +14,240 @@ import java.util.regex.Pattern;
  */
 final class HoconTypos {
     /** What is no comment's beginning even with a {@code #} right behind it. */
-    private static final Pattern PLAIN = Pattern.compile("[0-9]+[a-z]*|true|false|on|off|yes|no");
+    private static final Pattern NUMBER_OR_BOOLEAN = Pattern.compile("[0-9]+[a-z]*|true|false|on|off|yes|no");
 
     /** These mean something to HOCON, or may one day. */
-    private static final Pattern RESERVED = Pattern.compile("[?!@*&\\\\^`]|\\$(?!\\{)");
+    private static final Pattern RESERVED_CHARACTER = Pattern.compile("[?!@*&\\\\^`]|\\$(?!\\{)");
 
     private static final Pattern NUMBER = Pattern.compile("[0-9.]+");
 
     /** How people, other formats and word processors begin a text; and how it then ends. */
-    private static final String QUOTES = "'‘“„«";
+    private static final String OPENING_QUOTES = "'‘“„«";
 
-    private static final String ENDS = "'’”“»";
+    private static final String CLOSING_QUOTES = "'’”“»";
 
     /** Not UTF-8, as Java's reader shows it. */
-    private static final char NO_LETTER = '\uFFFD';
+    private static final char REPLACEMENT_CHARACTER = '\uFFFD';
 
     /**
      * A brace or bracket that is open.
      *
      * @param key the setting whose value it begins
      */
-    private record Open(String sign, int line, String key) {
+    private record OpenBracket(String symbol, int line, String key) {
         boolean isList() {
-            return sign.equals("[");
+            return symbol.equals("[");
         }
     }
 
-    private final ConfigErrors misread = new ConfigErrors("");
-    private final ConfigErrors refused = new ConfigErrors("");
-    private final Deque<Open> open = new ArrayDeque<>();
+    private final ConfigErrors silentErrors = new ConfigErrors("");
+    private final ConfigErrors syntaxErrors = new ConfigErrors("");
+    private final Deque<OpenBracket> openBrackets = new ArrayDeque<>();
     private final List<Token> words = new ArrayList<>();
     private String key = "";
-    private boolean isValue;
+    private boolean isAfterSeparator;
 
     /** That of the sign which begins the value. */
-    private int valueLine;
+    private int separatorLine;
 
     private HoconTypos() {}
 
     /** What HOCON reads as something else than was meant. */
-    static void misread(String text, ConfigErrors mistakes) {
-        var slips = new HoconTypos();
-        slips.read(text);
-        mistakes.addAll(slips.misread);
+    static void findSilentErrors(String text, ConfigErrors errors) {
+        var scanner = new HoconTypos();
+        scanner.scan(text);
+        errors.addAll(scanner.silentErrors);
     }
 
     /** Why HOCON cannot read this text, as far as that can be told; it was refused already. */
-    static void refused(String text, ConfigErrors mistakes) {
-        var slips = new HoconTypos();
-        slips.read(text);
-        mistakes.addAll(slips.misread);
-        mistakes.addAll(slips.refused);
+    static void explainParseFailure(String text, ConfigErrors errors) {
+        var scanner = new HoconTypos();
+        scanner.scan(text);
+        errors.addAll(scanner.silentErrors);
+        errors.addAll(scanner.syntaxErrors);
     }
 
-    private void read(String text) {
-        for (var token : HoconTokens.of(text)) {
+    private void scan(String text) {
+        for (var token : HoconTokens.tokenize(text)) {
             switch (token.kind()) {
-                case WORD, QUOTED -> words.add(token);
-                case UNCLOSED -> {
-                    refused.add(token.line(), "missing closing double quote");
+                case WORD, QUOTED_STRING -> words.add(token);
+                case UNCLOSED_STRING -> {
+                    syntaxErrors.add(token.line(), "missing closing double quote");
                     words.add(token);
                 }
-                case COMMENT -> comment(token);
-                case LINE_END -> end();
-                case SIGN -> sign(token);
+                case COMMENT -> onComment(token);
+                case LINE_END -> endEntry();
+                case SYMBOL -> onSymbol(token);
             }
         }
-        end();
+        endEntry();
         // A comment or a text that was begun by mistake takes the rest of its line, braces too.
-        if (!open.isEmpty() && refused.isEmpty() && misread.isEmpty()) {
-            refused.add(open.peek().line(), "unclosed %s".formatted(open.peek().sign()));
+        if (!openBrackets.isEmpty() && syntaxErrors.isEmpty() && silentErrors.isEmpty()) {
+            syntaxErrors.add(openBrackets.peek().line(), "unclosed %s".formatted(openBrackets.peek().symbol()));
         }
     }
 
-    private void sign(Token token) {
+    private void onSymbol(Token token) {
         switch (token.text()) {
-            case "{", "[" -> open(token);
-            case "}", "]" -> close(token);
-            case "," -> end();
-            default -> separate(token);
+            case "{", "[" -> onOpeningBracket(token);
+            case "}", "]" -> onClosingBracket(token);
+            case "," -> endEntry();
+            default -> onSeparator(token);
         }
     }
 
-    private void open(Token token) {
-        boolean isInObject = !open.isEmpty() && !open.peek().isList();
-        if (isInObject && !isValue && words.isEmpty()) {
-            refused.add(open.pop().line(), "unclosed {");
-        } else if (open.isEmpty() && !isValue && token.is("[")) {
-            refused.add(token.line(), "unexpected [; all settings must be inside belay { … }");
+    private void onOpeningBracket(Token token) {
+        boolean isInObject = !openBrackets.isEmpty() && !openBrackets.peek().isList();
+        if (isInObject && !isAfterSeparator && words.isEmpty()) {
+            syntaxErrors.add(openBrackets.pop().line(), "unclosed {");
+        } else if (openBrackets.isEmpty() && !isAfterSeparator && token.isSymbol("[")) {
+            syntaxErrors.add(token.line(), "unexpected [; all settings must be inside belay { … }");
         }
-        open.push(new Open(token.text(), token.line(), isValue ? key : joined()));
-        next();
+        openBrackets.push(new OpenBracket(token.text(), token.line(), isAfterSeparator ? key : joinedWords()));
+        resetEntry();
     }
 
-    private void close(Token token) {
-        if (isValue && words.isEmpty()) {
-            refused.add(valueLine, noValue());
+    private void onClosingBracket(Token token) {
+        if (isAfterSeparator && words.isEmpty()) {
+            syntaxErrors.add(separatorLine, missingValueMessage());
         }
-        end();
-        boolean isList = token.is("]");
-        if (open.isEmpty()) {
-            refused.add(token.line(), "unmatched %s".formatted(token.text()));
+        endEntry();
+        boolean isList = token.isSymbol("]");
+        if (openBrackets.isEmpty()) {
+            syntaxErrors.add(token.line(), "unmatched %s".formatted(token.text()));
             return;
         }
-        if (open.peek().isList() != isList) {
-            refused.add(open.peek().line(), "unclosed %s".formatted(open.peek().sign()));
-            open.pop();
+        if (openBrackets.peek().isList() != isList) {
+            syntaxErrors.add(openBrackets.peek().line(), "unclosed %s".formatted(openBrackets.peek().symbol()));
+            openBrackets.pop();
         }
-        open.poll();
-        next();
+        openBrackets.poll();
+        resetEntry();
     }
 
     /** An equals sign or a colon: what was before it is a key. */
-    private void separate(Token token) {
-        if (!isValue) {
-            key = joined();
+    private void onSeparator(Token token) {
+        if (!isAfterSeparator) {
+            key = joinedWords();
             words.clear();
-            isValue = true;
-            valueLine = token.line();
+            isAfterSeparator = true;
+            separatorLine = token.line();
             return;
         }
-        if (!words.isEmpty() && words.getFirst().line() > valueLine) {
+        if (!words.isEmpty() && words.getFirst().line() > separatorLine) {
             // That is the next setting, which HOCON takes for this one's value.
-            refused.add(valueLine, noValue());
-            isValue = false;
-            separate(token);
+            syntaxErrors.add(separatorLine, missingValueMessage());
+            isAfterSeparator = false;
+            onSeparator(token);
             return;
         }
-        var last = words.isEmpty() ? token : words.getLast();
-        if (words.size() > 1 && !last.touches()) {
-            refused.add(token.line(), "missing comma before '%s'".formatted(last.text()));
+        var lastWord = words.isEmpty() ? token : words.getLast();
+        if (words.size() > 1 && !lastWord.isAdjacent()) {
+            syntaxErrors.add(token.line(), "missing comma before '%s'".formatted(lastWord.text()));
             words.removeLast();
-            value();
-            key = last.text();
+            checkValue();
+            key = lastWord.text();
             words.clear();
         } else {
-            refused.add(token.line(), quote("it contains " + token.text()));
+            syntaxErrors.add(token.line(), needsQuotesMessage("it contains " + token.text()));
             words.add(token);
         }
     }
 
-    private void comment(Token token) {
-        var last = words.isEmpty() ? token : words.getLast();
-        boolean isPlain = PLAIN.matcher(last.text()).matches() && !isOption();
-        if (isText() && token.touches() && last.kind() == Kind.WORD && !isPlain) {
-            misread.add(
+    private void onComment(Token token) {
+        var lastWord = words.isEmpty() ? token : words.getLast();
+        boolean looksComplete = NUMBER_OR_BOOLEAN.matcher(lastWord.text()).matches() && !isFenceAgentOption();
+        if (isInValue() && token.isAdjacent() && lastWord.kind() == Kind.WORD && !looksComplete) {
+            silentErrors.add(
                     token.line(),
-                    quote(
+                    needsQuotesMessage(
                             "otherwise %s starts a comment"
                                     .formatted(token.text().startsWith("#") ? "#" : "//")));
         }
     }
 
     /** Ends a setting or an element of a list. */
-    private void end() {
-        if (isText()) {
+    private void endEntry() {
+        if (isInValue()) {
             if (words.isEmpty()) {
                 // It may stand in the next line.
                 return;
             }
-            value();
+            checkValue();
         } else if (!words.isEmpty() && !words.getFirst().text().equals("include")) {
-            refused.add(words.getFirst().line(), noSetting());
+            syntaxErrors.add(words.getFirst().line(), missingSeparatorMessage());
         }
-        next();
+        resetEntry();
     }
 
     /** The rest of the line may be a password, and is not shown. */
-    private String noSetting() {
-        var first = words.getFirst().text();
-        return NUMBER.matcher(first).matches()
-                ? "unexpected %s after a comma; numbers cannot contain commas".formatted(first)
-                : "missing equals sign after '%s'".formatted(first);
+    private String missingSeparatorMessage() {
+        var firstWord = words.getFirst().text();
+        return NUMBER.matcher(firstWord).matches()
+                ? "unexpected %s after a comma; numbers cannot contain commas".formatted(firstWord)
+                : "missing equals sign after '%s'".formatted(firstWord);
     }
 
-    private String noValue() {
+    private String missingValueMessage() {
         return "'%s' has no value. If the value contains # or //, put it in double quotes; if nested settings follow, put them in braces"
                 .formatted(key);
     }
 
-    private void value() {
+    private void checkValue() {
         if (words.isEmpty()) {
             return;
         }
-        var first = words.getFirst();
-        var last = words.getLast();
-        if (first.kind() == Kind.WORD
-                && last.kind() == Kind.WORD
-                && isQuoted(first.text(), last.text())) {
-            misread.add(first.line(), quote("other quotation marks become part of the value"));
+        var firstWord = words.getFirst();
+        var lastWord = words.getLast();
+        if (firstWord.kind() == Kind.WORD
+                && lastWord.kind() == Kind.WORD
+                && hasNonHoconQuotes(firstWord.text(), lastWord.text())) {
+            silentErrors.add(firstWord.line(), needsQuotesMessage("other quotation marks become part of the value"));
         }
         for (var word : words) {
-            if (word.text().indexOf(NO_LETTER) >= 0) {
-                misread.add(
+            if (word.text().indexOf(REPLACEMENT_CHARACTER) >= 0) {
+                silentErrors.add(
                         word.line(),
                         "the value of '%s' is not valid UTF-8. Save the file as UTF-8"
                                 .formatted(key));
             }
-            var reserved = RESERVED.matcher(word.text());
+            var reserved = RESERVED_CHARACTER.matcher(word.text());
             if (word.kind() == Kind.WORD && reserved.find()) {
-                refused.add(word.line(), quote("it contains " + reserved.group()));
+                syntaxErrors.add(word.line(), needsQuotesMessage("it contains " + reserved.group()));
             }
         }
     }
 
-    private static boolean isQuoted(String first, String last) {
-        return QUOTES.indexOf(first.charAt(0)) >= 0
-                && ENDS.indexOf(last.charAt(last.length() - 1)) >= 0;
+    private static boolean hasNonHoconQuotes(String firstWord, String lastWord) {
+        return OPENING_QUOTES.indexOf(firstWord.charAt(0)) >= 0
+                && CLOSING_QUOTES.indexOf(lastWord.charAt(lastWord.length() - 1)) >= 0;
     }
 
     /** The value itself may be a password, and is not shown. */
-    private String quote(String why) {
-        return "put the value of '%s' in double quotes: %s".formatted(key, why);
+    private String needsQuotesMessage(String reason) {
+        return "put the value of '%s' in double quotes: %s".formatted(key, reason);
     }
 
     /** Whether words that come now are a value. */
-    private boolean isText() {
-        return isValue || (!open.isEmpty() && open.peek().isList());
+    private boolean isInValue() {
+        return isAfterSeparator || (!openBrackets.isEmpty() && openBrackets.peek().isList());
     }
 
     /** Whether it is for a fence agent's program, which gets each value as it is. */
-    private boolean isOption() {
+    private boolean isFenceAgentOption() {
         return key.contains("options.")
-                || open.stream().anyMatch(one -> one.key().endsWith("options"));
+                || openBrackets.stream().anyMatch(bracket -> bracket.key().endsWith("options"));
     }
 
-    private String joined() {
+    private String joinedWords() {
         return String.join(" ", words.stream().map(Token::text).toList());
     }
 
-    private void next() {
+    private void resetEntry() {
         words.clear();
-        isValue = false;
-        if (!open.isEmpty() && open.peek().isList()) {
-            key = open.peek().key();
+        isAfterSeparator = false;
+        if (!openBrackets.isEmpty() && openBrackets.peek().isList()) {
+            key = openBrackets.peek().key();
         }
     }
 }

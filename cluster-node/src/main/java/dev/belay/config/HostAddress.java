@@ -10,13 +10,13 @@ public final class HostAddress {
     private static final Pattern IPV4 =
             Pattern.compile("((25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])(\\.(?!$)|$)){4}");
 
-    private static final Pattern DIGITS = Pattern.compile("[0-9.]+");
-    private static final Pattern NAME =
+    private static final Pattern DIGITS_AND_DOTS = Pattern.compile("[0-9.]+");
+    private static final Pattern HOST_NAME =
             Pattern.compile("([A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?(\\.(?!$)|\\.?$))+");
 
     private static final Pattern WITH_PORT =
             Pattern.compile("([^:\\[\\]]+|\\[[^\\[\\]]+\\]):([0-9]+)");
-    private static final Pattern WITH_PREFIX = Pattern.compile("([0-9a-fA-F.:]+)/[0-9.]+");
+    private static final Pattern WITH_NETMASK = Pattern.compile("([0-9a-fA-F.:]+)/[0-9.]+");
 
     private HostAddress() {}
 
@@ -25,36 +25,36 @@ public final class HostAddress {
     }
 
     static boolean isIp(String address) {
-        return literal(address).isPresent();
+        return parseIp(address).isPresent();
     }
 
     /** The form in which a port may follow: an IPv6 address needs brackets for that. */
-    public static String beforePort(String address) {
+    public static String withBrackets(String address) {
         return address.contains(":") && !address.startsWith("[") ? "[" + address + "]" : address;
     }
 
     /** The form in which the address stands alone. */
-    public static String alone(String address) {
+    public static String withoutBrackets(String address) {
         return address.startsWith("[") ? address.substring(1, address.length() - 1) : address;
     }
 
     /** The form in which mail servers want to hear who speaks to them. */
-    public static String inGreetings(String address) {
-        return literal(alone(address))
+    public static String toSmtpGreetingName(String address) {
+        return parseIp(withoutBrackets(address))
                 .map(ip ->
                         (ip instanceof Inet6Address ? "[IPv6:%s]" : "[%s]")
-                                .formatted(alone(address)))
+                                .formatted(withoutBrackets(address)))
                 .orElse(address);
     }
 
     /** Whether an IP address is one by which each machine means itself; a name is not looked up. */
     static boolean isLoopback(String address) {
-        return literal(address).filter(InetAddress::isLoopbackAddress).isPresent();
+        return parseIp(address).filter(InetAddress::isLoopbackAddress).isPresent();
     }
 
     /** What is wrong with the address of a machine that joins, which others must reach. */
-    public static Optional<String> faultOfJoining(String text) {
-        return faultOfNode(text)
+    public static Optional<String> validateJoinAddress(String text) {
+        return validateNodeAddress(text)
                 .or(() ->
                         isLoopback(text)
                                 ? Optional.of(
@@ -64,10 +64,10 @@ public final class HostAddress {
     }
 
     /** What is wrong with the address of a node on the cluster's network. */
-    static Optional<String> faultOfNode(String text) {
-        return fault(text, "set the port for all nodes in belay.cluster.port")
+    static Optional<String> validateNodeAddress(String text) {
+        return validate(text, "set the port for all nodes in belay.cluster.port")
                 .or(() ->
-                        literal(text)
+                        parseIp(text)
                                 .filter(address ->
                                         address.isAnyLocalAddress()
                                                 || address.isMulticastAddress()
@@ -80,46 +80,46 @@ public final class HostAddress {
     }
 
     /** What is wrong with the address on which the admin endpoint answers. */
-    static Optional<String> faultOfEndpoint(String text) {
+    static Optional<String> validateListenAddress(String text) {
         return text.equals("*")
                 ? Optional.of("use 0.0.0.0 to listen on all addresses")
-                : fault(text, "set the port in belay.http.port");
+                : validate(text, "set the port in belay.http.port");
     }
 
     /** What is wrong with the name of a mail server; there may be none. */
-    static Optional<String> faultOfMailServer(String text) {
+    static Optional<String> validateMailServer(String text) {
         return text.isEmpty()
                 ? Optional.empty()
-                : fault(text, "set the port in belay.alerts.mail.port");
+                : validate(text, "set the port in belay.alerts.mail.port");
     }
 
-    private static Optional<String> fault(String text, String port) {
+    private static Optional<String> validate(String text, String portHint) {
         var withPort = WITH_PORT.matcher(text);
         if (withPort.matches()) {
-            return Optional.of("use %s without a port; %s".formatted(withPort.group(1), port));
+            return Optional.of("use %s without a port; %s".formatted(withPort.group(1), portHint));
         }
-        var withPrefix = WITH_PREFIX.matcher(text);
-        if (withPrefix.matches()) {
+        var withNetmask = WITH_NETMASK.matcher(text);
+        if (withNetmask.matches()) {
             return Optional.of(
-                    "use %s without a prefix length or netmask".formatted(withPrefix.group(1)));
+                    "use %s without a prefix length or netmask".formatted(withNetmask.group(1)));
         }
-        boolean isRight =
+        boolean isValid =
                 text.contains(":")
-                        ? literal(text).isPresent()
+                        ? parseIp(text).isPresent()
                         : isIpv4(text)
-                                || (!DIGITS.matcher(text).matches()
-                                        && NAME.matcher(text).matches());
-        return isRight
+                                || (!DIGITS_AND_DOTS.matcher(text).matches()
+                                        && HOST_NAME.matcher(text).matches());
+        return isValid
                 ? Optional.empty()
                 : Optional.of(
                         "must be a host name or an IP address such as 10.0.0.11, not "
-                                + ConfigErrors.shown(text));
+                                + ConfigErrors.quote(text));
     }
 
-    private static Optional<InetAddress> literal(String text) {
+    private static Optional<InetAddress> parseIp(String text) {
         try {
             return isIpv4(text) || text.contains(":")
-                    ? Optional.of(InetAddress.ofLiteral(alone(text)))
+                    ? Optional.of(InetAddress.ofLiteral(withoutBrackets(text)))
                     : Optional.empty();
         } catch (IllegalArgumentException _) {
             return Optional.empty();

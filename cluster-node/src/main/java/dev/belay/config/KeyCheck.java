@@ -14,9 +14,9 @@ import java.util.regex.Pattern;
 /**
  * Whether each setting is one that there is, stands where it is read, and has a value to use.
  *
- * @param whole the file with all defaults and what the environment says
+ * @param config the file with all defaults and what the environment says
  */
-record KeyCheck(Config whole, ConfigErrors mistakes) {
+record KeyCheck(Config config, ConfigErrors errors) {
     private static final String BELAY = "belay";
     private static final String PEKKO = "pekko";
 
@@ -26,73 +26,73 @@ record KeyCheck(Config whole, ConfigErrors mistakes) {
      *
      * @param text of the file
      */
-    void outside(String text) {
-        for (var entry : whole.root().entrySet()) {
-            var word = entry.getKey();
-            if (!Set.of(BELAY, PEKKO).contains(word)
-                    && !isReferredTo(word, text)
-                    && !isOfALibrary(word)) {
-                mistakes.add(entry.getValue().origin(), outsider(word));
+    void checkTopLevelKeys(String text) {
+        for (var entry : config.root().entrySet()) {
+            var key = entry.getKey();
+            if (!Set.of(BELAY, PEKKO).contains(key)
+                    && !isUsedInSubstitution(key, text)
+                    && !isLibraryKey(key)) {
+                errors.add(entry.getValue().origin(), misplacedKeyMessage(key));
             }
         }
     }
 
     /** Java's own properties count among those, and some begin with words of Belay's. */
-    private static boolean isOfALibrary(String word) {
-        return !KnownKeys.isGroup(word)
-                && ConfigFactory.defaultReference().root().containsKey(word);
+    private static boolean isLibraryKey(String key) {
+        return !KnownKeys.isGroup(key)
+                && ConfigFactory.defaultReference().root().containsKey(key);
     }
 
-    private static boolean isReferredTo(String word, String text) {
-        return Pattern.compile("\\$\\{\\??\\s*\"?" + Pattern.quote(word) + "\\b")
+    private static boolean isUsedInSubstitution(String key, String text) {
+        return Pattern.compile("\\$\\{\\??\\s*\"?" + Pattern.quote(key) + "\\b")
                 .matcher(text)
                 .find();
     }
 
-    private static String outsider(String word) {
+    private static String misplacedKeyMessage(String key) {
         boolean isMistyped =
-                Spelling.nearest(word.toLowerCase(Locale.ROOT), List.of(BELAY)).isPresent();
+                Spelling.closestMatch(key.toLowerCase(Locale.ROOT), List.of(BELAY)).isPresent();
         return isMistyped
-                ? "unknown section '%s'. Did you mean belay?".formatted(word)
+                ? "unknown section '%s'. Did you mean belay?".formatted(key)
                 : "'%s' has no effect outside belay { }. Move it inside the braces or remove it"
-                        .formatted(word);
+                        .formatted(key);
     }
 
-    void inside() {
-        look("", whole.getObject(BELAY));
+    void checkBelaySettings() {
+        check("", config.getObject(BELAY));
     }
 
-    private void look(String group, ConfigObject settings) {
-        settings.forEach((word, value) -> look(group + ConfigUtil.joinPath(word), value));
+    private void check(String group, ConfigObject settings) {
+        settings.forEach((key, value) -> check(group + ConfigUtil.joinPath(key), value));
     }
 
-    private void look(String key, ConfigValue value) {
+    private void check(String key, ConfigValue value) {
         var path = BELAY + "." + key;
-        var form = KnownKeys.form(key);
-        if (form.isPresent()) {
-            if (isSingle(value)) {
-                form.get()
-                        .fault(whole.getString(path))
-                        .ifPresent(fault ->
-                                mistakes.add(
-                                        value.origin(), path + variable(value) + ": " + fault));
+        var type = KnownKeys.typeOf(key);
+        if (type.isPresent()) {
+            if (isScalar(value)) {
+                type.get()
+                        .validate(config.getString(path))
+                        .ifPresent(error ->
+                                errors.add(
+                                        value.origin(), path + environmentHint(value) + ": " + error));
             } else {
-                mistakes.add(value.origin(), path + ": must be a single value");
+                errors.add(value.origin(), path + ": must be a single value");
             }
         } else if (!KnownKeys.isStructured(key)) {
             if (value instanceof ConfigObject group && !group.isEmpty()) {
-                look(key + ".", group);
+                check(key + ".", group);
             } else {
-                mistakes.add(
+                errors.add(
                         value.origin(),
                         KnownKeys.isGroup(key)
                                 ? path + ": must be a block of settings in braces"
-                                : "unknown setting " + path + KnownKeys.meant(key));
+                                : "unknown setting " + path + KnownKeys.suggestionFor(key));
             }
         }
     }
 
-    private static boolean isSingle(ConfigValue value) {
+    private static boolean isScalar(ConfigValue value) {
         return switch (value.valueType()) {
             case STRING, NUMBER, BOOLEAN -> true;
             case OBJECT, LIST, NULL -> false;
@@ -100,15 +100,15 @@ record KeyCheck(Config whole, ConfigErrors mistakes) {
     }
 
     /** Names the variable that a value is from, as it stands in no file. */
-    private static String variable(ConfigValue value) {
+    private static String environmentHint(ConfigValue value) {
         if (value.origin().lineNumber() > 0) {
             return "";
         }
         var text = String.valueOf(value.unwrapped());
         return System.getenv().entrySet().stream()
-                .filter(one -> one.getKey().startsWith("BELAY_") && one.getValue().equals(text))
+                .filter(variable -> variable.getKey().startsWith("BELAY_") && variable.getValue().equals(text))
                 .findFirst()
-                .map(one -> " (from environment variable %s)".formatted(one.getKey()))
+                .map(variable -> " (from environment variable %s)".formatted(variable.getKey()))
                 .orElse("");
     }
 }

@@ -15,19 +15,19 @@ import java.util.stream.Collectors;
  */
 final class KnownKeys {
     /** These have keys that an operator chooses, or are lists; each is read where it is used. */
-    private static final Set<String> STRUCTURED =
+    private static final Set<String> STRUCTURED_KEYS =
             Set.of("cluster.nodes", "uplinks", "gateways", "fencing.agents", "kryo.types");
 
-    private static final int MOST_SIMILAR = 3;
+    private static final int MAX_SUGGESTIONS = 3;
 
-    private static final Map<String, SettingType> SINGLE = new LinkedHashMap<>();
+    private static final Map<String, SettingType> SCALAR_TYPES = new LinkedHashMap<>();
 
     static {
-        all(SettingType.any(), "node.name", "node.data-dir", "node.disks-dir", "node.run-dir");
-        all(SettingType.any(), "node.boot-id", "lockstep.proofs");
-        all(SettingType.any(), "http.token-file", "http.certificate", "http.certificate-key");
-        all(SettingType.any(), "alerts.command");
-        all(
+        register(SettingType.any(), "node.name", "node.data-dir", "node.disks-dir", "node.run-dir");
+        register(SettingType.any(), "node.boot-id", "lockstep.proofs");
+        register(SettingType.any(), "http.token-file", "http.certificate", "http.certificate-key");
+        register(SettingType.any(), "alerts.command");
+        register(
                 SettingType.oneOf(
                         "auto",
                         "json",
@@ -38,56 +38,56 @@ final class KnownKeys {
                         "ntfy",
                         "uptime-kuma"),
                 "alerts.webhook-format");
-        all(SettingType.webAddress(), "alerts.webhook", "alerts.heartbeat-url");
-        all(SettingType.mailAddresses(), "alerts.mail.to", "alerts.mail.from");
-        all(HostAddress::faultOfMailServer, "alerts.mail.server");
-        all(SettingType.portOrAny(), "alerts.mail.port");
-        all(SettingType.oneOf("starttls", "on", "off"), "alerts.mail.tls");
-        all(SettingType.any(), "alerts.mail.user", "alerts.mail.password-file");
-        all(SettingType.any(), "qemu.system", "qemu.storage-daemon", "qemu.img", "qemu.leash");
-        all(SettingType.small("(kvm|tcg)(:(kvm|tcg))*"), "qemu.accel");
-        all(SettingType.small("pc|q35"), "qemu.machine");
-        all(SettingType.small("host|max|qemu64"), "qemu.cpu");
-        all(HostAddress::faultOfEndpoint, "http.address");
-        all(SettingType.portOrAny(), "http.port");
-        all(
+        register(SettingType.httpUrl(), "alerts.webhook", "alerts.heartbeat-url");
+        register(SettingType.mailAddresses(), "alerts.mail.to", "alerts.mail.from");
+        register(HostAddress::validateMailServer, "alerts.mail.server");
+        register(SettingType.portOrAuto(), "alerts.mail.port");
+        register(SettingType.oneOf("starttls", "on", "off"), "alerts.mail.tls");
+        register(SettingType.any(), "alerts.mail.user", "alerts.mail.password-file");
+        register(SettingType.any(), "qemu.system", "qemu.storage-daemon", "qemu.img", "qemu.leash");
+        register(SettingType.lowerCaseIfMatches("(kvm|tcg)(:(kvm|tcg))*"), "qemu.accel");
+        register(SettingType.lowerCaseIfMatches("pc|q35"), "qemu.machine");
+        register(SettingType.lowerCaseIfMatches("host|max|qemu64"), "qemu.cpu");
+        register(HostAddress::validateListenAddress, "http.address");
+        register(SettingType.portOrAuto(), "http.port");
+        register(
                 SettingType.port(),
                 "cluster.port",
                 "cluster.lifeline-port",
                 "cluster.replica-lifeline-port");
-        all(SettingType.port(), "journal.port", "detour.port", "cluster.join-port", "tunnel.port");
-        all(SettingType.any(), "tunnel.program");
-        all(SettingType.onOrOff(), "tunnel.encrypt", "http.remote");
-        all(SettingType.oneOf("3", "5", "0"), "cluster.voters");
-        all(new Mebibytes(), "server.memory-mib");
-        all(new WholeNumber(0, Integer.MAX_VALUE), "server.starts-at-once");
-        all(SettingType.onOrOff(), "detour.allowed", "lease.change-terms", "qemu.confine");
-        all(SettingType.oneOf("prove", "trust"), "lockstep.preflight");
-        all(DurationSetting.ofHours(), "calm.cool-down");
-        all(
+        register(SettingType.port(), "journal.port", "detour.port", "cluster.join-port", "tunnel.port");
+        register(SettingType.any(), "tunnel.program");
+        register(SettingType.onOrOff(), "tunnel.encrypt", "http.remote");
+        register(SettingType.oneOf("3", "5", "0"), "cluster.voters");
+        register(new MebibytesSetting(), "server.memory-mib");
+        register(new IntegerSetting(0, Integer.MAX_VALUE), "server.starts-at-once");
+        register(SettingType.onOrOff(), "detour.allowed", "lease.change-terms", "qemu.confine");
+        register(SettingType.oneOf("prove", "trust"), "lockstep.preflight");
+        register(DurationSetting.ofHours(), "calm.cool-down");
+        register(
                 DurationSetting.ofSeconds(),
                 "calm.freeze-window",
                 "detour.trust-after",
                 "lease.duration");
-        all(DurationSetting.ofSeconds(), "membership.confirm-refused", "membership.absent");
-        all(DurationSetting.ofMillis(100), "cluster.look-before-founding", "cluster.version-after");
-        all(DurationSetting.ofMillis(100).orOff(), "fencing.after-silence");
-        all(
+        register(DurationSetting.ofSeconds(), "membership.confirm-refused", "membership.absent");
+        register(DurationSetting.ofMillis(100), "cluster.look-before-founding", "cluster.version-after");
+        register(DurationSetting.ofMillis(100).orOff(), "fencing.after-silence");
+        register(
                 DurationSetting.ofMillis(10),
                 "journal.election-timeout-min",
                 "journal.election-timeout-max");
-        all(
+        register(
                 DurationSetting.ofMillis(10),
                 "lease.renew-interval",
                 "lease.kill-budget",
                 "lease.margin");
-        all(
+        register(
                 DurationSetting.ofMillis(10),
                 "membership.confirm-silent",
                 "mirror.silence",
                 "lockstep.silence");
-        all(DurationSetting.ofMillis(10), "lockstep.checkpoint-delay", "lockstep.latency-budget");
-        all(
+        register(DurationSetting.ofMillis(10), "lockstep.checkpoint-delay", "lockstep.latency-budget");
+        register(
                 DurationSetting.ofMillis(10),
                 "lockstep.checkpoint-delay-min",
                 "lockstep.checkpoint-delay-max");
@@ -95,50 +95,50 @@ final class KnownKeys {
 
     private KnownKeys() {}
 
-    private static void all(SettingType form, String... keys) {
+    private static void register(SettingType type, String... keys) {
         for (var key : keys) {
-            SINGLE.put(key, form);
+            SCALAR_TYPES.put(key, type);
         }
     }
 
     /** The settings that have a single value. */
-    static Set<String> single() {
-        return SINGLE.keySet();
+    static Set<String> scalarKeys() {
+        return SCALAR_TYPES.keySet();
     }
 
-    static Optional<SettingType> form(String key) {
-        return Optional.ofNullable(SINGLE.get(key));
+    static Optional<SettingType> typeOf(String key) {
+        return Optional.ofNullable(SCALAR_TYPES.get(key));
     }
 
     static boolean isStructured(String key) {
-        return STRUCTURED.contains(key);
+        return STRUCTURED_KEYS.contains(key);
     }
 
     /** Whether others are below it. */
     static boolean isGroup(String key) {
-        return SINGLE.keySet().stream().anyMatch(one -> one.startsWith(key + "."))
-                || STRUCTURED.stream().anyMatch(one -> one.startsWith(key + "."));
+        return SCALAR_TYPES.keySet().stream().anyMatch(knownKey -> knownKey.startsWith(key + "."))
+                || STRUCTURED_KEYS.stream().anyMatch(knownKey -> knownKey.startsWith(key + "."));
     }
 
     /** What was meant by a key that there is not; empty: that cannot be guessed. */
-    static String meant(String wrong) {
-        var typed = wrong.replaceAll("['\"]", "").replace('_', '-').toLowerCase(Locale.ROOT);
-        var all =
-                java.util.stream.Stream.concat(SINGLE.keySet().stream(), STRUCTURED.stream())
+    static String suggestionFor(String unknownKey) {
+        var normalizedKey = unknownKey.replaceAll("['\"]", "").replace('_', '-').toLowerCase(Locale.ROOT);
+        var knownKeys =
+                java.util.stream.Stream.concat(SCALAR_TYPES.keySet().stream(), STRUCTURED_KEYS.stream())
                         .toList();
-        var similar =
-                Spelling.nearest(typed, all)
+        var suggestions =
+                Spelling.closestMatch(normalizedKey, knownKeys)
                         .map(List::of)
-                        .orElseGet(() -> withLastWord(typed, all));
-        return similar.isEmpty() || similar.size() > MOST_SIMILAR
+                        .orElseGet(() -> keysWithSameLastSegment(normalizedKey, knownKeys));
+        return suggestions.isEmpty() || suggestions.size() > MAX_SUGGESTIONS
                 ? ""
-                : similar.stream()
+                : suggestions.stream()
                         .map(key -> "belay." + key)
                         .collect(Collectors.joining(" or ", ". Did you mean ", "?"));
     }
 
-    private static List<String> withLastWord(String typed, List<String> all) {
-        var last = typed.substring(typed.lastIndexOf('.') + 1);
-        return all.stream().filter(key -> key.endsWith("." + last)).sorted().toList();
+    private static List<String> keysWithSameLastSegment(String normalizedKey, List<String> knownKeys) {
+        var lastSegment = normalizedKey.substring(normalizedKey.lastIndexOf('.') + 1);
+        return knownKeys.stream().filter(key -> key.endsWith("." + lastSegment)).sorted().toList();
     }
 }

@@ -22,7 +22,7 @@ public record MailAccount(
         Path passwordFile,
         String from,
         List<String> to) {
-    private static final String GROUP = "belay.alerts.mail.";
+    private static final String PREFIX = "belay.alerts.mail.";
 
     /** How what is said to the server is encrypted. */
     public enum Tls {
@@ -32,10 +32,10 @@ public record MailAccount(
         ON(465),
         OFF(25);
 
-        private final int port;
+        private final int defaultPort;
 
         Tls(int port) {
-            this.port = port;
+            this.defaultPort = port;
         }
     }
 
@@ -45,70 +45,70 @@ public record MailAccount(
 
     /** Empty: nobody gets mail. */
     public static Optional<MailAccount> of(Config config) {
-        if (text(config, "to").isEmpty()) {
+        if (setting(config, "to").isEmpty()) {
             return Optional.empty();
         }
-        var tls = Tls.valueOf(text(config, "tls").toUpperCase(Locale.ROOT));
-        int port = config.getInt(GROUP + "port");
-        var to = addresses(text(config, "to"));
-        var user = text(config, "user");
+        var tls = Tls.valueOf(setting(config, "tls").toUpperCase(Locale.ROOT));
+        int port = config.getInt(PREFIX + "port");
+        var to = splitAddresses(setting(config, "to"));
+        var user = setting(config, "user");
         return Optional.of(
                 new MailAccount(
-                        HostAddress.alone(text(config, "server")),
-                        port == 0 ? tls.port : port,
+                        HostAddress.withoutBrackets(setting(config, "server")),
+                        port == 0 ? tls.defaultPort : port,
                         tls,
                         user,
-                        Path.of(text(config, "password-file")),
-                        Stream.of(text(config, "from"), user)
+                        Path.of(setting(config, "password-file")),
+                        Stream.of(setting(config, "from"), user)
                                 .filter(address -> !address.isEmpty())
                                 .filter(address ->
-                                        SettingType.mailAddresses().fault(address).isEmpty())
+                                        SettingType.mailAddresses().validate(address).isEmpty())
                                 .findFirst()
                                 .orElse(to.getFirst()),
                         to));
     }
 
-    static List<String> addresses(String text) {
+    static List<String> splitAddresses(String text) {
         return Stream.of(text.split(",", -1)).map(String::strip).toList();
     }
 
     /** Settings of which each is right by itself. */
-    static void check(Config config, ConfigErrors mistakes) {
-        if (!Stream.of("to", "server", "tls").allMatch(key -> isRight(config, key))) {
+    static void check(Config config, ConfigErrors errors) {
+        if (!Stream.of("to", "server", "tls").allMatch(key -> isSettingValid(config, key))) {
             return; // That is said already.
         }
-        together(config, mistakes, "to", "server");
-        together(config, mistakes, "user", "password-file");
-        var server = text(config, "server");
-        if (!text(config, "user").isEmpty()
-                && text(config, "tls").equals("off")
+        requireBothOrNeither(config, errors, "to", "server");
+        requireBothOrNeither(config, errors, "user", "password-file");
+        var server = setting(config, "server");
+        if (!setting(config, "user").isEmpty()
+                && setting(config, "tls").equals("off")
                 && !server.equals("localhost")
                 && !HostAddress.isLoopback(server)) {
-            mistakes.add(
+            errors.add(
                     config,
-                    GROUP + "tls",
+                    PREFIX + "tls",
                     "must be starttls or on; otherwise the password is sent unencrypted to "
                             + server);
         }
     }
 
-    private static boolean isRight(Config config, String key) {
-        return KnownKeys.form((GROUP + key).substring("belay.".length()))
-                .flatMap(form -> form.fault(text(config, key)))
+    private static boolean isSettingValid(Config config, String key) {
+        return KnownKeys.typeOf((PREFIX + key).substring("belay.".length()))
+                .flatMap(type -> type.validate(setting(config, key)))
                 .isEmpty();
     }
 
-    private static void together(Config config, ConfigErrors mistakes, String one, String other) {
-        boolean hasOne = !text(config, one).isEmpty();
-        if (hasOne == text(config, other).isEmpty()) {
-            mistakes.add(
+    private static void requireBothOrNeither(Config config, ConfigErrors errors, String firstKey, String secondKey) {
+        boolean hasFirst = !setting(config, firstKey).isEmpty();
+        if (hasFirst == setting(config, secondKey).isEmpty()) {
+            errors.add(
                     config,
-                    GROUP + (hasOne ? one : other),
-                    "%s%s must also be set".formatted(GROUP, hasOne ? other : one));
+                    PREFIX + (hasFirst ? firstKey : secondKey),
+                    "%s%s must also be set".formatted(PREFIX, hasFirst ? secondKey : firstKey));
         }
     }
 
-    private static String text(Config config, String key) {
-        return config.getString(GROUP + key);
+    private static String setting(Config config, String key) {
+        return config.getString(PREFIX + key);
     }
 }

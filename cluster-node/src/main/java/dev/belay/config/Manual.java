@@ -5,7 +5,7 @@ public final class Manual {
     private Manual() {}
 
     /** The launcher says where they are; a checkout has them in its folder. */
-    public static String page(String name) {
+    public static String pagePath(String name) {
         return System.getProperty("belay.docs", "docs") + "/" + name;
     }
 }

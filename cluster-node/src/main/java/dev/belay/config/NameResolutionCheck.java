@@ -18,15 +18,15 @@ import java.util.function.Function;
  */
 record NameResolutionCheck(Function<String, Optional<InetAddress>> lookup) {
     /** Names in /etc/hosts are found at once. For all others a lease does not wait. */
-    private static final Duration PATIENCE = Duration.ofMillis(200);
+    private static final Duration LOOKUP_TIMEOUT = Duration.ofMillis(200);
 
-    static Optional<InetAddress> quickly(String name) {
-        return CompletableFuture.supplyAsync(() -> find(name), Thread::startVirtualThread)
-                .completeOnTimeout(Optional.empty(), PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
+    static Optional<InetAddress> resolveWithTimeout(String name) {
+        return CompletableFuture.supplyAsync(() -> resolve(name), Thread::startVirtualThread)
+                .completeOnTimeout(Optional.empty(), LOOKUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .join();
     }
 
-    private static Optional<InetAddress> find(String name) {
+    private static Optional<InetAddress> resolve(String name) {
         try {
             return Optional.of(InetAddress.getByName(name));
         } catch (UnknownHostException _) {
@@ -34,13 +34,13 @@ record NameResolutionCheck(Function<String, Optional<InetAddress>> lookup) {
         }
     }
 
-    Optional<String> fault(NodeDirectory nodes) {
+    Optional<String> validate(NodeDirectory nodes) {
         var self = nodes.selfNode();
-        if (nodes.nodes().size() == 1 || isIp(self) || !isInner(self)) {
+        if (nodes.nodes().size() == 1 || hasLiteralIp(self) || !resolvesToLoopback(self)) {
             return Optional.empty();
         }
-        boolean isTrial = nodes.nodes().stream().allMatch(this::isInner);
-        return isTrial
+        boolean isSingleMachineCluster = nodes.nodes().stream().allMatch(this::resolvesToLoopback);
+        return isSingleMachineCluster
                 ? Optional.empty()
                 : Optional.of(
                         "%s resolves to %s on this machine, which other nodes cannot reach. Use the node's address on the cluster network, or fix /etc/hosts"
@@ -51,12 +51,12 @@ record NameResolutionCheck(Function<String, Optional<InetAddress>> lookup) {
                                                 .orElse("a loopback address")));
     }
 
-    private static boolean isIp(Node node) {
+    private static boolean hasLiteralIp(Node node) {
         return HostAddress.isIp(node.address());
     }
 
-    private boolean isInner(Node node) {
-        return isIp(node)
+    private boolean resolvesToLoopback(Node node) {
+        return hasLiteralIp(node)
                 ? HostAddress.isLoopback(node.address())
                 : lookup.apply(node.address()).filter(InetAddress::isLoopbackAddress).isPresent();
     }

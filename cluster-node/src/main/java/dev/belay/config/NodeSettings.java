@@ -3,12 +3,12 @@ package dev.belay.config;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
-import dev.belay.cluster.Build;
-import dev.belay.cluster.Lifeline;
+import dev.belay.cluster.BuildVersion;
+import dev.belay.cluster.LivenessPort;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
-import dev.belay.decision.replica.CheckpointPace;
-import dev.belay.decision.server.Presence;
+import dev.belay.decision.replica.CheckpointDelayPolicy;
+import dev.belay.decision.server.ServerLiveness;
 import dev.belay.http.Endpoint;
 import dev.belay.model.LeaseTerms;
 import dev.belay.qemu.host.ConfinementSettings;
@@ -39,7 +39,7 @@ public final class NodeSettings {
     }
 
     /**
-     * @throws BadConfiguration no node starts with it
+     * @throws InvalidConfigException no node starts with it
      */
     public static NodeSettings load(Path file) {
         return new NodeSettings(ConfigFile.read(file));
@@ -50,17 +50,17 @@ public final class NodeSettings {
         return new NodeSettings(ConfigFile.unconfigured());
     }
 
-    public NodeDirectory directory() {
+    public NodeDirectory nodeDirectory() {
         return file.nodes();
     }
 
     /** What this node knew of the journal's list of nodes; empty: the configuration has it. */
-    public Optional<SavedMembers> roster() {
-        return file.roster();
+    public Optional<SavedMembers> savedMembers() {
+        return file.savedMembers();
     }
 
     public Node self() {
-        return directory().selfNode();
+        return nodeDirectory().selfNode();
     }
 
     public Path dataDir() {
@@ -69,7 +69,7 @@ public final class NodeSettings {
 
     /** Where the VMs' own disks are: on another disk than the journal, if an operator says so. */
     public Path disksDir() {
-        var configured = text("node.disks-dir");
+        var configured = stringValue("node.disks-dir");
         return configured.isEmpty()
                 ? dataDir().toAbsolutePath().normalize()
                 : Path.of(configured).normalize();
@@ -86,7 +86,7 @@ public final class NodeSettings {
                     ? Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip()
                     : configured;
         } catch (IOException e) {
-            throw new CannotStart(
+            throw new NodeStartupException(
                     "Cannot read the boot ID from /proc/sys/kernel/random/boot_id. Set belay.node.boot-id",
                     e);
         }
@@ -97,21 +97,21 @@ public final class NodeSettings {
         if (configured > 0) {
             return configured;
         }
-        var machine =
+        var os =
                 (com.sun.management.OperatingSystemMXBean)
                         ManagementFactory.getOperatingSystemMXBean();
-        long own = machine.getTotalMemorySize() / MIB;
+        long physicalMiB = os.getTotalMemorySize() / MIB;
         // Without dom0_mem, dom0 starts with all memory and gives it up on demand.
-        long usable =
-                XenHost.memoryMiB().map(total -> own < total / 2 ? total - own : total).orElse(own);
-        return (int) Math.max(0, usable - 1024);
+        long usableMiB =
+                XenHost.memoryMiB().map(hostMiB -> physicalMiB < hostMiB / 2 ? hostMiB - physicalMiB : hostMiB).orElse(physicalMiB);
+        return (int) Math.max(0, usableMiB - 1024);
     }
 
     /**
      * One for each two processors: a start takes one for its programs, and a guest that boots
      * another.
      */
-    public int startsAtOnce() {
+    public int maxConcurrentStarts() {
         int configured = config.getInt("belay.server.starts-at-once");
         return configured > 0
                 ? configured
@@ -122,15 +122,15 @@ public final class NodeSettings {
         return config.getDuration("belay." + key);
     }
 
-    public String text(String key) {
+    public String stringValue(String key) {
         return config.getString("belay." + key);
     }
 
-    public boolean isOn(String key) {
+    public boolean isEnabled(String key) {
         return config.getBoolean("belay." + key);
     }
 
-    public int number(String key) {
+    public int intValue(String key) {
         return config.getInt("belay." + key);
     }
 
@@ -145,28 +145,28 @@ public final class NodeSettings {
 
     /** Empty: silence alone does not call a fence agent. */
     public Optional<Duration> fenceAfterSilence() {
-        return file.timeOrOff("belay.fencing.after-silence");
+        return file.optionalDuration("belay.fencing.after-silence");
     }
 
     /** Whether this node's lease terms shall be the cluster's from now on. */
-    public boolean changesTerms() {
-        return isOn("lease.change-terms");
+    public boolean shouldChangeLeaseTerms() {
+        return isEnabled("lease.change-terms");
     }
 
-    public Lifeline.Ports lifelines() {
-        return new Lifeline.Ports(
-                number("cluster.lifeline-port"), number("cluster.replica-lifeline-port"));
+    public LivenessPort.Ports livenessPorts() {
+        return new LivenessPort.Ports(
+                intValue("cluster.lifeline-port"), intValue("cluster.replica-lifeline-port"));
     }
 
-    public Presence.Limits membership() {
-        return new Presence.Limits(
+    public ServerLiveness.Timeouts livenessTimeouts() {
+        return new ServerLiveness.Timeouts(
                 duration("membership.confirm-silent"),
                 duration("membership.confirm-refused"),
                 duration("membership.absent"));
     }
 
     /** Servers that vanish within this time of each other have vanished at once. */
-    public Duration freezeWindow() {
+    public Duration simultaneousFailureWindow() {
         return duration("calm.freeze-window");
     }
 
@@ -174,74 +174,74 @@ public final class NodeSettings {
      * When one of two that run a VM in lockstep counts as silent. They live by each other's word
      * for the length of a lease, and must notice that there is none well before that is over.
      */
-    public Duration silence() {
+    public Duration lockstepHeartbeatTimeout() {
         return duration("lockstep.silence");
     }
 
     /** When the storage daemon with a copy of a VM's disks counts as silent. */
-    public Duration mirrorSilence() {
+    public Duration mirrorHeartbeatTimeout() {
         return duration("mirror.silence");
     }
 
-    public CheckpointPace.Bounds checkpointBounds() {
-        return new CheckpointPace.Bounds(
+    public CheckpointDelayPolicy.Bounds checkpointBounds() {
+        return new CheckpointDelayPolicy.Bounds(
                 duration("lockstep.checkpoint-delay-min"),
                 duration("lockstep.checkpoint-delay-max"));
     }
 
     /** The network card that leads to the clients, by bridge; others are found. */
     public Map<String, String> uplinks() {
-        return Networks.uplinks(config);
+        return BridgeSettings.uplinks(config);
     }
 
     /** The gateways that are named, by bridge; those of other bridges are found. */
     public Map<String, String> gateways() {
-        return Networks.gateways(config);
+        return BridgeSettings.gateways(config);
     }
 
     public QemuSettings qemu() {
         return new QemuSettings(
-                QemuSettings.program(text("qemu.system"), "qemu-system-x86_64"),
-                QemuSettings.program(text("qemu.storage-daemon"), "qemu-storage-daemon"),
-                QemuSettings.program(text("qemu.img"), "qemu-img"),
-                QemuSettings.program(text("qemu.leash"), "belay-leash"),
-                text("qemu.accel"),
-                text("qemu.machine"),
-                text("qemu.cpu"),
+                QemuSettings.findProgram(stringValue("qemu.system"), "qemu-system-x86_64"),
+                QemuSettings.findProgram(stringValue("qemu.storage-daemon"), "qemu-storage-daemon"),
+                QemuSettings.findProgram(stringValue("qemu.img"), "qemu-img"),
+                QemuSettings.findProgram(stringValue("qemu.leash"), "belay-leash"),
+                stringValue("qemu.accel"),
+                stringValue("qemu.machine"),
+                stringValue("qemu.cpu"),
                 runDir(),
                 disksDir(),
                 self().name().value(),
-                HostAddress.alone(self().address()),
-                lifelines().replicas(),
+                HostAddress.withoutBrackets(self().address()),
+                livenessPorts().replicas(),
                 duration("lease.kill-budget"),
-                QemuSettings.DEFAULT_PATIENCE,
-                PairSettings.with(
+                QemuSettings.DEFAULT_TIMEOUT,
+                PairSettings.of(
                         duration("lockstep.checkpoint-delay"),
                         checkpointBounds(),
                         duration("lockstep.latency-budget"),
-                        mirrorSilence(),
-                        proofs()),
-                new ConfinementSettings(isOn("qemu.confine"), privatePaths()));
+                        mirrorHeartbeatTimeout(),
+                        preflightCacheDir()),
+                new ConfinementSettings(isEnabled("qemu.confine"), pathsHiddenFromQemu()));
     }
 
-    private List<Path> privatePaths() {
+    private List<Path> pathsHiddenFromQemu() {
         return Stream.concat(
                         Stream.of("journal", "tunnel", "endpoint.p12").map(dataDir()::resolve),
                         Stream.of(
                                         "/etc/belay",
-                                        text("http.token-file"),
-                                        text("http.certificate-key"))
+                                        stringValue("http.token-file"),
+                                        stringValue("http.certificate-key"))
                                 .filter(path -> !path.isBlank())
                                 .map(Path::of))
                 .toList();
     }
 
     /** The setting with which no VM starts where there is no KVM; empty: it is emulated there. */
-    public Optional<String> onlyWithKvm() {
-        if (List.of(text("qemu.accel").split(":", -1)).equals(List.of("kvm"))) {
+    public Optional<String> settingThatRequiresKvm() {
+        if (List.of(stringValue("qemu.accel").split(":", -1)).equals(List.of("kvm"))) {
             return Optional.of("belay.qemu.accel = kvm");
         }
-        return text("qemu.cpu").split(",", 2)[0].strip().equals("host")
+        return stringValue("qemu.cpu").split(",", 2)[0].strip().equals("host")
                 ? Optional.of("belay.qemu.cpu = host")
                 : Optional.empty();
     }
@@ -260,19 +260,19 @@ public final class NodeSettings {
     }
 
     /** Where it is kept which QEMUs were seen to run VMs in lockstep; empty: all are trusted to. */
-    public Optional<Path> proofs() {
-        if (text("lockstep.preflight").equals("trust")) {
+    public Optional<Path> preflightCacheDir() {
+        if (stringValue("lockstep.preflight").equals("trust")) {
             return Optional.empty();
         }
-        var folder = text("lockstep.proofs");
-        return Optional.of(folder.isEmpty() ? dataDir().resolve("proofs") : Path.of(folder));
+        var configured = stringValue("lockstep.proofs");
+        return Optional.of(configured.isEmpty() ? dataDir().resolve("proofs") : Path.of(configured));
     }
 
     /**
      * For Pekko: this node's address and roles on top of the defaults. Pekko's own defaults are
      * read only here: they are many, and a lease does not wait for them.
      */
-    public Config pekko() {
+    public Config pekkoConfig() {
         var roles =
                 new java.util.ArrayList<String>(
                         List.of(self().role().name().toLowerCase(Locale.ROOT)));
@@ -283,7 +283,7 @@ public final class NodeSettings {
                         Map.of(
                                 "pekko.remote.artery.canonical.hostname", self().address(),
                                 "pekko.remote.artery.canonical.port", self().port(),
-                                "pekko.cluster.app-version", Build.own().told(),
+                                "pekko.cluster.app-version", BuildVersion.current().toAppVersion(),
                                 "pekko.cluster.roles", roles))
                 .withFallback(
                         config.withValue(

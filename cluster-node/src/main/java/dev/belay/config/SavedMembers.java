@@ -21,47 +21,47 @@ import java.util.Optional;
  * What a node knows of its cluster's list of nodes when it starts, in its data folder. The list
  * itself is in the journal.
  *
- * @param founds whether this node is the first one, and the journal does not have the list yet
- * @param vote the Raft id with which this node votes now, whatever the list says; empty: none
- * @param changes how often the list had changed
+ * @param isFounding whether this node is the first one, and the journal does not have the list yet
+ * @param raftId the Raft id with which this node votes now, whatever the list says; empty: none
+ * @param revision how often the list had changed
  */
 public record SavedMembers(
-        ServerName self, boolean founds, String vote, long changes, List<Member> nodes) {
-    private static final String FILE = "cluster.json";
+        ServerName self, boolean isFounding, String raftId, long revision, List<Member> nodes) {
+    private static final String FILE_NAME = "cluster.json";
 
     public SavedMembers {
         nodes = List.copyOf(nodes);
     }
 
     /** What the first node knows before there is a journal. */
-    public static SavedMembers founder(ServerName name, String address) {
-        var vote = name.value();
+    public static SavedMembers forFounder(ServerName name, String address) {
+        var raftId = name.value();
         return new SavedMembers(
-                name, true, vote, 0, List.of(new Member(name, false, address, vote)));
+                name, true, raftId, 0, List.of(new Member(name, false, address, raftId)));
     }
 
     /**
      * Of a node that has just joined.
      *
-     * @param welcome what the cluster answered
+     * @param response what the cluster answered
      */
-    public static SavedMembers joined(ServerName name, Config welcome) {
-        var nodes = welcome.getConfigList("nodes").stream().map(SavedMembers::seat).toList();
-        var vote =
+    public static SavedMembers fromJoinResponse(ServerName name, Config response) {
+        var nodes = response.getConfigList("nodes").stream().map(SavedMembers::parseMember).toList();
+        var raftId =
                 nodes.stream()
                         .filter(node -> node.name().equals(name))
-                        .map(Member::vote)
+                        .map(Member::raftId)
                         .findFirst();
-        return new SavedMembers(name, false, vote.orElse(""), welcome.getLong("changes"), nodes);
+        return new SavedMembers(name, false, raftId.orElse(""), response.getLong("changes"), nodes);
     }
 
-    static boolean isIn(Path dataDir) {
-        return Files.exists(dataDir.resolve(FILE));
+    static boolean existsIn(Path dataDir) {
+        return Files.exists(dataDir.resolve(FILE_NAME));
     }
 
     /** Empty: this node is in no cluster, or in one whose list is in the configuration. */
     public static Optional<SavedMembers> read(Path dataDir) throws IOException {
-        var file = dataDir.resolve(FILE);
+        var file = dataDir.resolve(FILE_NAME);
         if (!Files.exists(file)) {
             return Optional.empty();
         }
@@ -74,14 +74,14 @@ public record SavedMembers(
                             config.getString("vote"),
                             config.getLong("changes"),
                             config.getConfigList("nodes").stream()
-                                    .map(SavedMembers::seat)
+                                    .map(SavedMembers::parseMember)
                                     .toList()));
         } catch (ConfigException | IllegalArgumentException e) {
             throw new IOException("Invalid node list in %s: %s".formatted(file, e.getMessage()), e);
         }
     }
 
-    private static Member seat(Config node) {
+    private static Member parseMember(Config node) {
         return new Member(
                 new ServerName(node.getString("name")),
                 node.getBoolean("witness"),
@@ -90,49 +90,49 @@ public record SavedMembers(
     }
 
     /** The vote that a node shall have; empty: none. */
-    public String voteOf(ServerName name) {
+    public String raftIdOf(ServerName name) {
         return nodes.stream()
                 .filter(node -> node.name().equals(name))
-                .map(Member::vote)
+                .map(Member::raftId)
                 .findFirst()
                 .orElse("");
     }
 
     /** Writes it whole or not at all; it is on the disk when this returns. */
     public void write(Path dataDir) throws IOException {
-        DurableFile.write(dataDir.resolve(FILE), text());
+        DurableFile.write(dataDir.resolve(FILE_NAME), toJson());
     }
 
-    private String text() {
-        var all =
+    private String toJson() {
+        var entries =
                 nodes.stream()
                         .map(node ->
                                 Map.of(
                                         "name", node.name().value(),
                                         "witness", node.witness(),
                                         "address", node.address(),
-                                        "vote", node.vote()))
+                                        "vote", node.raftId()))
                         .toList();
         return ConfigValueFactory.fromMap(
                         Map.of(
                                 "self", self.value(),
-                                "founds", founds,
-                                "vote", vote,
-                                "changes", changes,
-                                "nodes", all))
+                                "founds", isFounding,
+                                "vote", raftId,
+                                "changes", revision,
+                                "nodes", entries))
                 .render(ConfigRenderOptions.concise().setFormatted(true));
     }
 
     /** The nodes as all parts of Belay know them. */
-    public static List<Node> nodes(List<Member> seats, int port) {
-        return seats.stream()
-                .map(seat ->
+    public static List<Node> toNodes(List<Member> members, int port) {
+        return members.stream()
+                .map(member ->
                         new Node(
-                                seat.name(),
-                                seat.witness() ? Role.WITNESS : Role.SERVER,
-                                seat.address(),
+                                member.name(),
+                                member.witness() ? Role.WITNESS : Role.SERVER,
+                                member.address(),
                                 port,
-                                seat.votes(),
+                                member.hasVote(),
                                 ""))
                 .toList();
     }

@@ -9,15 +9,15 @@ import java.util.List;
 import java.util.Set;
 
 /** Settings of which each may be right by itself, and not together with others. */
-record SettingConstraints(Config config, ConfigErrors mistakes) {
+record SettingConstraints(Config config, ConfigErrors errors) {
     /** Within it a storage daemon is asked four times. */
-    private static final Duration SHORTEST_SILENCE = Duration.ofMillis(40);
+    private static final Duration MIN_MIRROR_HEARTBEAT_TIMEOUT = Duration.ofMillis(40);
 
     /** What nodes make in their data folder. */
-    private static final Set<String> TAKEN =
+    private static final Set<String> RESERVED_DIRECTORIES =
             Set.of("journal", "epochs", "proofs", "legs", "ephemeral", "trial", "tunnel");
 
-    private static final List<String> PORTS =
+    private static final List<String> PORT_KEYS =
             List.of(
                     "belay.cluster.port",
                     "belay.cluster.lifeline-port",
@@ -26,19 +26,19 @@ record SettingConstraints(Config config, ConfigErrors mistakes) {
 
     void check() {
         List.<Runnable>of(
-                        this::voters,
-                        this::disks,
-                        this::ports,
-                        this::leases,
-                        this::elections,
-                        this::silences,
-                        this::checkpoints,
-                        () -> MailAccount.check(config, mistakes))
-                .forEach(SettingConstraints::tried);
+                        this::checkVoters,
+                        this::checkDisksDir,
+                        this::checkPorts,
+                        this::checkLease,
+                        this::checkElectionTimeouts,
+                        this::checkHeartbeatTimeouts,
+                        this::checkCheckpointDelays,
+                        () -> MailAccount.check(config, errors))
+                .forEach(SettingConstraints::runIgnoringInvalidValues);
     }
 
     /** What has no value that can be compared is wrong by itself, which is said already. */
-    private static void tried(Runnable check) {
+    private static void runIgnoringInvalidValues(Runnable check) {
         try {
             check.run();
         } catch (ConfigException _) {
@@ -46,81 +46,81 @@ record SettingConstraints(Config config, ConfigErrors mistakes) {
         }
     }
 
-    private void voters() {
+    private void checkVoters() {
         var key = "belay.cluster.voters";
         if (Set.of("3", "5").contains(config.getString(key))
                 && !config.getList("belay.cluster.nodes").isEmpty()) {
-            mistakes.add(
+            errors.add(
                     config,
                     key,
                     "applies only to clusters created with belay init. In this cluster, belay.cluster.nodes defines the voters. Remove the setting");
         }
     }
 
-    private void disks() {
+    private void checkDisksDir() {
         var key = "belay.node.disks-dir";
         var configured = config.getString(key);
         if (configured.isEmpty()) {
             return;
         }
-        var disks = Path.of(configured);
-        var data = Path.of(config.getString("belay.node.data-dir")).toAbsolutePath().normalize();
-        if (!disks.isAbsolute()) {
-            mistakes.add(
-                    config, key, "must be an absolute path, not " + ConfigErrors.shown(configured));
-        } else if (data.startsWith(disks.normalize())) {
-            mistakes.add(
+        var disksDir = Path.of(configured);
+        var dataDir = Path.of(config.getString("belay.node.data-dir")).toAbsolutePath().normalize();
+        if (!disksDir.isAbsolute()) {
+            errors.add(
+                    config, key, "must be an absolute path, not " + ConfigErrors.quote(configured));
+        } else if (dataDir.startsWith(disksDir.normalize())) {
+            errors.add(
                     config,
                     key,
                     "must be a dedicated directory on another disk, but %s contains the node's data (belay.node.data-dir is %s). Remove disks-dir to keep everything on one disk"
-                            .formatted(disks.normalize(), data));
-        } else if (disks.normalize().startsWith(data)
-                && TAKEN.contains(data.relativize(disks.normalize()).getName(0).toString())) {
-            mistakes.add(
+                            .formatted(disksDir.normalize(), dataDir));
+        } else if (disksDir.normalize().startsWith(dataDir)
+                && RESERVED_DIRECTORIES.contains(dataDir.relativize(disksDir.normalize()).getName(0).toString())) {
+            errors.add(
                     config,
                     key,
                     "must be a dedicated directory, but the node stores other data in %s"
-                            .formatted(disks.normalize()));
+                            .formatted(disksDir.normalize()));
         }
     }
 
     /** All are on the node's cluster address. */
-    private void ports() {
-        var taken = new HashMap<Integer, String>();
-        for (var key : PORTS) {
-            var other = taken.putIfAbsent(config.getInt(key), key);
-            if (other != null) {
-                mistakes.add(
+    private void checkPorts() {
+        var keysByPort = new HashMap<Integer, String>();
+        for (var key : PORT_KEYS) {
+            var conflictingKey = keysByPort.putIfAbsent(config.getInt(key), key);
+            if (conflictingKey != null) {
+                errors.add(
                         config,
                         key,
                         "port %d is already used by %s. Choose another port, the same on all nodes"
-                                .formatted(config.getInt(key), other));
+                                .formatted(config.getInt(key), conflictingKey));
             }
         }
     }
 
-    private void leases() {
+    private void checkLease() {
         for (var key : List.of("belay.lease.renew-interval", "belay.lease.kill-budget")) {
-            var lease = time("belay.lease.duration");
-            if (time(key).compareTo(lease) >= 0) {
-                mistakes.add(
+            var leaseDuration = validatedDuration("belay.lease.duration");
+            if (validatedDuration(key).compareTo(leaseDuration) >= 0) {
+                errors.add(
                         config,
                         key,
                         "%d ms must be less than belay.lease.duration (%d ms)"
-                                .formatted(time(key).toMillis(), lease.toMillis()));
+                                .formatted(validatedDuration(key).toMillis(), leaseDuration.toMillis()));
             }
         }
     }
 
-    private void elections() {
-        var shortest = time("belay.journal.election-timeout-min");
-        var longest = time("belay.journal.election-timeout-max");
-        if (shortest.compareTo(longest) >= 0) {
-            mistakes.add(
+    private void checkElectionTimeouts() {
+        var min = validatedDuration("belay.journal.election-timeout-min");
+        var max = validatedDuration("belay.journal.election-timeout-max");
+        if (min.compareTo(max) >= 0) {
+            errors.add(
                     config,
                     "belay.journal.election-timeout-min",
                     "%d ms must be less than belay.journal.election-timeout-max (%d ms)"
-                            .formatted(shortest.toMillis(), longest.toMillis()));
+                            .formatted(min.toMillis(), max.toMillis()));
         }
     }
 
@@ -128,43 +128,43 @@ record SettingConstraints(Config config, ConfigErrors mistakes) {
      * Two that run a VM in lockstep live by each other's word for the length of a lease, and must
      * notice that there is none well before that is over.
      */
-    private void silences() {
-        var lease = time("belay.lease.duration");
-        var silence = time("belay.lockstep.silence");
-        if (!silence.isPositive() || silence.multipliedBy(2).compareTo(lease) > 0) {
-            mistakes.add(
+    private void checkHeartbeatTimeouts() {
+        var leaseDuration = validatedDuration("belay.lease.duration");
+        var lockstepTimeout = validatedDuration("belay.lockstep.silence");
+        if (!lockstepTimeout.isPositive() || lockstepTimeout.multipliedBy(2).compareTo(leaseDuration) > 0) {
+            errors.add(
                     config,
                     "belay.lockstep.silence",
                     "%d ms is out of range; must be between 1 ms and half of belay.lease.duration, which is %d ms"
-                            .formatted(silence.toMillis(), lease.toMillis()));
+                            .formatted(lockstepTimeout.toMillis(), leaseDuration.toMillis()));
         }
-        var ofMirrors = time("belay.mirror.silence");
-        if (ofMirrors.compareTo(SHORTEST_SILENCE) < 0) {
-            mistakes.add(
+        var mirrorTimeout = validatedDuration("belay.mirror.silence");
+        if (mirrorTimeout.compareTo(MIN_MIRROR_HEARTBEAT_TIMEOUT) < 0) {
+            errors.add(
                     config,
                     "belay.mirror.silence",
                     "must be at least %d ms, not %d ms"
-                            .formatted(SHORTEST_SILENCE.toMillis(), ofMirrors.toMillis()));
+                            .formatted(MIN_MIRROR_HEARTBEAT_TIMEOUT.toMillis(), mirrorTimeout.toMillis()));
         }
     }
 
-    private void checkpoints() {
-        var shortest = time("belay.lockstep.checkpoint-delay-min");
-        var longest = time("belay.lockstep.checkpoint-delay-max");
-        if (!shortest.isPositive() || shortest.compareTo(longest) > 0) {
-            mistakes.add(
+    private void checkCheckpointDelays() {
+        var min = validatedDuration("belay.lockstep.checkpoint-delay-min");
+        var max = validatedDuration("belay.lockstep.checkpoint-delay-max");
+        if (!min.isPositive() || min.compareTo(max) > 0) {
+            errors.add(
                     config,
                     "belay.lockstep.checkpoint-delay-min",
                     "%d ms is out of range; must be between 1 ms and belay.lockstep.checkpoint-delay-max (%d ms)"
-                            .formatted(shortest.toMillis(), longest.toMillis()));
+                            .formatted(min.toMillis(), max.toMillis()));
         }
     }
 
-    private Duration time(String key) {
-        KnownKeys.form(key.substring("belay.".length()))
-                .flatMap(form -> form.fault(config.getString(key)))
-                .ifPresent(fault -> {
-                    throw new ConfigException.BadValue(key, fault);
+    private Duration validatedDuration(String key) {
+        KnownKeys.typeOf(key.substring("belay.".length()))
+                .flatMap(type -> type.validate(config.getString(key)))
+                .ifPresent(error -> {
+                    throw new ConfigException.BadValue(key, error);
                 });
         return config.getDuration(key);
     }

@@ -8,7 +8,7 @@ import java.util.regex.Pattern;
 /** What may be the value of a setting. */
 @FunctionalInterface
 interface SettingType {
-    int MOST_PORTS = 65535;
+    int MAX_PORT = 65535;
 
     /**
      * What is wrong with a value, and what to write instead, in a sentence without its beginning.
@@ -16,72 +16,72 @@ interface SettingType {
      * @param text as in the file, without quotes
      * @return empty: nothing
      */
-    Optional<String> fault(String text);
+    Optional<String> validate(String text);
 
     static SettingType any() {
         return _ -> Optional.empty();
     }
 
     static SettingType port() {
-        return new WholeNumber(1, MOST_PORTS);
+        return new IntegerSetting(1, MAX_PORT);
     }
 
     /** Where port 0 means any that is free. */
-    static SettingType portOrAny() {
-        return new WholeNumber(0, MOST_PORTS);
+    static SettingType portOrAuto() {
+        return new IntegerSetting(0, MAX_PORT);
     }
 
-    static SettingType oneOf(String... words) {
-        var all = Set.of(words);
+    static SettingType oneOf(String... choices) {
+        var allowed = Set.of(choices);
         return text ->
-                all.contains(text)
+                allowed.contains(text)
                         ? Optional.empty()
                         : Optional.of(
                                 "must be %s, not %s"
                                         .formatted(
-                                                String.join(" or ", words),
-                                                ConfigErrors.shown(text)));
+                                                String.join(" or ", choices),
+                                                ConfigErrors.quote(text)));
     }
 
-    static SettingType webAddress() {
+    static SettingType httpUrl() {
         return text ->
                 text.isEmpty() || text.matches("https?://[^\\s/?#]+([/?#]\\S*)?")
                         ? Optional.empty()
                         : Optional.of(
                                 "must be a URL such as \"https://example.org/hook\", not "
-                                        + ConfigErrors.shown(text));
+                                        + ConfigErrors.quote(text));
     }
 
     /** Mail addresses, with commas between them. */
     static SettingType mailAddresses() {
         return text ->
                 text.isEmpty()
-                                || MailAccount.addresses(text).stream()
-                                        .allMatch(one ->
-                                                one.matches(
+                                || MailAccount.splitAddresses(text).stream()
+                                        .allMatch(address ->
+                                                address.matches(
                                                         "[A-Za-z0-9.!#$%&'*+/=?^_`{|}~-]+@[A-Za-z0-9.-]+"))
                         ? Optional.empty()
                         : Optional.of(
                                 "must be email addresses such as \"ops@example.org, boss@example.org\", not "
-                                        + ConfigErrors.shown(text));
+                                        + ConfigErrors.quote(text));
     }
 
     static SettingType onOrOff() {
-        var all = Set.of("on", "yes", "true", "off", "no", "false");
+        var allowed = Set.of("on", "yes", "true", "off", "no", "false");
         return text ->
-                all.contains(text)
+                allowed.contains(text)
                         ? Optional.empty()
                         : Optional.of(
-                                "must be on or off, not %s".formatted(ConfigErrors.shown(text)));
+                                "must be on or off, not %s".formatted(ConfigErrors.quote(text)));
     }
 
     /** What QEMU takes in small letters only. */
-    static SettingType small(String words) {
-        var known = Pattern.compile(words, Pattern.CASE_INSENSITIVE);
+    static SettingType lowerCaseIfMatches(String regex) {
+        var knownValues = Pattern.compile(regex, Pattern.CASE_INSENSITIVE);
         return text -> {
-            var small = text.toLowerCase(Locale.ROOT);
-            return known.matcher(text).matches() && !text.equals(small)
-                    ? Optional.of("QEMU does not recognize %s; use %s".formatted(text, small))
+            var lowerCase = text.toLowerCase(Locale.ROOT);
+            return knownValues.matcher(text).matches() && !text.equals(lowerCase)
+                    ? Optional.of("QEMU does not recognize %s; use %s".formatted(text, lowerCase))
                     : Optional.empty();
         };
     }

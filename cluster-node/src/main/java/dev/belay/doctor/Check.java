@@ -5,21 +5,21 @@ import java.util.List;
 /** Something to look at. */
 interface Check {
     /** What is looked at, in a word or two. */
-    String about();
+    String subject();
 
     /** Looks, and tells what was found. It may block, and is interrupted when it takes too long. */
-    List<Finding> look();
+    List<Finding> run();
 
     /** What is told when the look did take too long. */
-    default Finding late() {
+    default Finding timeoutFinding() {
         return Finding.unknown(
-                about(),
+                subject(),
                 "The check timed out.",
                 "Try again. If the problem persists, check the kernel log: journalctl -k");
     }
 
     /** Whether the check ends by itself within its own limit, which may exceed the usual one. */
-    default boolean hasOwnLimit() {
+    default boolean hasOwnTimeout() {
         return false;
     }
 }

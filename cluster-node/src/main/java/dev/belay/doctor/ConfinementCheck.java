@@ -2,7 +2,7 @@ package dev.belay.doctor;
 
 import dev.belay.qemu.Confinement;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.replica.LeashStatus;
+import dev.belay.qemu.replica.WatchdogStatus;
 import dev.belay.qemu.replica.LibvirtGuest;
 import dev.belay.qemu.replica.ProcessId;
 import dev.belay.qemu.replica.ReplicaFiles;
@@ -14,55 +14,55 @@ import java.util.stream.Stream;
 
 /** Whether QEMU and the storage daemon can be confined here, and whether the running ones are. */
 record ConfinementCheck(QemuSettings settings) implements Check {
-    private static final String ABOUT = "confinement";
+    private static final String SUBJECT = "confinement";
 
     @Override
-    public String about() {
-        return ABOUT;
+    public String subject() {
+        return SUBJECT;
     }
 
     @Override
-    public List<Finding> look() {
+    public List<Finding> run() {
         if (!settings.confinement().enabled()) {
             return List.of(
                     Finding.poor(
-                            ABOUT,
+                            SUBJECT,
                             "VMs run unconfined, as root, because belay.qemu.confine is off.",
                             "Remove that setting."));
         }
-        if (!Rights.own().isRoot()
-                || !Stream.of(settings.leash(), settings.system()).allMatch(Files::isExecutable)) {
+        if (!ProcessPrivileges.current().isRoot()
+                || !Stream.of(settings.watchdog(), settings.qemuBinary()).allMatch(Files::isExecutable)) {
             // Other checks report both.
             return List.of();
         }
-        return List.of(judge(Confinement.obstacle(settings), unconfined()));
+        return List.of(evaluate(Confinement.findProblem(settings), unconfinedVms()));
     }
 
-    static Finding judge(Optional<String> obstacle, List<String> unconfined) {
-        if (obstacle.isPresent()) {
+    static Finding evaluate(Optional<String> problem, List<String> unconfinedVms) {
+        if (problem.isPresent()) {
             return Finding.poor(
-                    ABOUT,
-                    "VMs run unconfined, as root: %s.".formatted(obstacle.get()),
-                    obstacle.get().contains("missing capabilities")
+                    SUBJECT,
+                    "VMs run unconfined, as root: %s.".formatted(problem.get()),
+                    problem.get().contains("missing capabilities")
                             ? "Recreate the container with --cap-add for each of them, or add them to the service."
                             : "Confinement needs Linux 5.13 or later with Landlock, and a QEMU that every user can run. See security.md in the manual.");
         }
-        return unconfined.isEmpty()
+        return unconfinedVms.isEmpty()
                 ? Finding.good(
-                        ABOUT,
+                        SUBJECT,
                         "QEMU and the storage daemon can run unprivileged and sandboxed, and none is running as root.")
                 : Finding.poor(
-                        ABOUT,
+                        SUBJECT,
                         "These VMs or their mirrors were started unconfined and still run as root: %s."
-                                .formatted(String.join(", ", unconfined)),
+                                .formatted(String.join(", ", unconfinedVms)),
                         "Once all nodes are updated and the update is finalized, live-migrate or restart them.");
     }
 
-    private List<String> unconfined() {
-        return ReplicaFiles.all(settings.runDir()).stream()
+    private List<String> unconfinedVms() {
+        return ReplicaFiles.listAll(settings.runDir()).stream()
 
                 // libvirt confines its own VMs.
-                .filter(files -> !LibvirtGuest.exists(settings.runDir(), files.vm()))
+                .filter(files -> !LibvirtGuest.mayHaveDomain(settings.runDir(), files.vm()))
                 .filter(files ->
                         Stream.of(Role.values()).anyMatch(role -> runsUnconfined(files, role)))
                 .map(files -> files.vm().value())
@@ -72,9 +72,9 @@ record ConfinementCheck(QemuSettings settings) implements Check {
 
     private static boolean runsUnconfined(ReplicaFiles files, Role role) {
         return !files.grants(role).isConfined()
-                && LeashStatus.read(files.leashStatus(role))
+                && WatchdogStatus.read(files.watchdogStatus(role))
                         .filter(status ->
-                                new ProcessId(status.child(), status.childStart()).isAlive())
+                                new ProcessId(status.childPid(), status.childStartTicks()).isAlive())
                         .isPresent();
     }
 }

@@ -6,7 +6,7 @@ import dev.belay.doctor.Finding.Verdict;
 import dev.belay.fencing.FenceAgentReport;
 import dev.belay.input.Mappers;
 import dev.belay.node.NodeCommand;
-import dev.belay.qemu.Installation;
+import dev.belay.qemu.QemuInstallation;
 import dev.belay.qemu.network.TapNames;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -34,7 +34,7 @@ import picocli.CommandLine.Spec;
         })
 public final class DoctorCommand implements Callable<Integer> {
     /** People wait ten seconds in all, and Java takes one of them. */
-    private static final Examination EXAMINATION = new Examination(Duration.ofSeconds(2), 4);
+    private static final CheckRunner RUNNER = new CheckRunner(Duration.ofSeconds(2), 4);
 
     @Spec
     private CommandSpec spec;
@@ -42,8 +42,8 @@ public final class DoctorCommand implements Callable<Integer> {
     @Option(
             names = {"-c", "--config"},
             paramLabel = "FILE",
-            description = "Node configuration file; default: " + NodeCommand.USUAL_CONFIG)
-    private Optional<Path> config = Optional.empty();
+            description = "Node configuration file; default: " + NodeCommand.DEFAULT_CONFIG)
+    private Optional<Path> configFile = Optional.empty();
 
     @Option(names = "--json", description = "Print JSON")
     private boolean json;
@@ -52,18 +52,18 @@ public final class DoctorCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         var out = spec.commandLine().getOut();
         var err = spec.commandLine().getErr();
-        var plan = Plan.read(config.orElse(Path.of(NodeCommand.USUAL_CONFIG)), config.isPresent());
+        var context = DoctorContext.read(configFile.orElse(Path.of(NodeCommand.DEFAULT_CONFIG)), configFile.isPresent());
         var findings =
-                EXAMINATION.of(
-                        checks(plan),
-                        left -> {
-                            err.println("belay: still checking: " + String.join(", ", left));
+                RUNNER.run(
+                        createChecks(context),
+                        pending -> {
+                            err.println("belay: still checking: " + String.join(", ", pending));
                             err.flush();
                         });
         if (json) {
             out.println(
                     Mappers.PLAIN
-                            .writeValueAsString(findings.stream().map(Shown::of).toList()));
+                            .writeValueAsString(findings.stream().map(JsonFinding::of).toList()));
         } else {
             print(out, findings);
         }
@@ -72,66 +72,66 @@ public final class DoctorCommand implements Callable<Integer> {
     }
 
     /** A finding for programs: its fields stay. */
-    record Shown(String about, String verdict, String fact, @Nullable String remedy) {
-        private static Shown of(Finding finding) {
-            return new Shown(
-                    finding.about(),
-                    finding.verdict().word(),
-                    finding.fact(),
+    record JsonFinding(String about, String verdict, String fact, @Nullable String remedy) {
+        private static JsonFinding of(Finding finding) {
+            return new JsonFinding(
+                    finding.subject(),
+                    finding.verdict().label(),
+                    finding.description(),
                     finding.remedy().isEmpty() ? null : finding.remedy());
         }
     }
 
-    private static List<Check> checks(Plan plan) {
-        var settings = plan.settings();
+    private static List<Check> createChecks(DoctorContext context) {
+        var settings = context.settings();
         var checks = new ArrayList<Check>();
-        checks.add(new Known(plan.findings()));
-        var running = new RunningHere(plan);
+        checks.add(new ConfigCheck(context.configFindings()));
+        var localNodeCheck = new LocalNodeCheck(context);
         // Without a configuration nobody has said where a node would answer.
-        Supplier<Optional<JsonNode>> self =
-                () -> plan.isConfigured() ? running.self() : Optional.empty();
-        if (plan.isServer()) {
-            checks.add(new Rights.Look());
-            checks.add(new Kernel());
-            checks.add(new Virtualisation(plan.qemu(), settings.onlyWithKvm()));
-            checks.add(new ConfinementCheck(plan.qemu()));
-            checks.add(new Tun());
-            checks.add(new LibvirtCheck(plan.qemu().serverName()));
-            var installation = new Installation(plan.qemu());
+        Supplier<Optional<JsonNode>> localNodeStatus =
+                () -> context.isConfigured() ? localNodeCheck.nodeStatus() : Optional.empty();
+        if (context.isServer()) {
+            checks.add(new ProcessPrivileges.PrivilegeCheck());
+            checks.add(new KernelVersionCheck());
+            checks.add(new VirtualizationCheck(context.qemu(), settings.settingThatRequiresKvm()));
+            checks.add(new ConfinementCheck(context.qemu()));
+            checks.add(new TunDeviceCheck());
+            checks.add(new LibvirtCheck(context.qemu().serverName()));
+            var installation = new QemuInstallation(context.qemu());
             checks.add(
-                    new Programs(
+                    new RequiredProgramsCheck(
                             installation,
-                            !settings.text("qemu.system").isBlank(),
-                            () -> self.get().map(node -> node.path("qemu").textValue())));
-            checks.add(new Lockstep(installation, self));
-            var bridges = new Bridges(TapNames.of(plan.qemu()), settings.uplinks());
-            checks.add(bridges);
-            checks.add(new BridgeFirewall(bridges::outward));
-            checks.add(new Memory(plan.memoryMiB()));
-            checks.add(new TestedVersions(Optional.of(installation)));
+                            !settings.stringValue("qemu.system").isBlank(),
+                            () -> localNodeStatus.get().map(node -> node.path("qemu").textValue())));
+            checks.add(new LockstepCheck(installation, localNodeStatus));
+            var bridgeCheck = new BridgeCheck(TapNames.of(context.qemu()), settings.uplinks());
+            checks.add(bridgeCheck);
+            checks.add(new BridgeFirewallCheck(bridgeCheck::clientFacingBridges));
+            checks.add(new MemoryCheck(context.memoryMiB()));
+            checks.add(new TestedVersionsCheck(Optional.of(installation)));
         } else {
-            checks.add(new TestedVersions(Optional.empty()));
+            checks.add(new TestedVersionsCheck(Optional.empty()));
         }
-        checks.add(new Disks(settings.dataDir(), settings.disksDir()));
-        checks.add(new Clock());
-        checks.add(new TunnelKit(settings.text("tunnel.program")));
-        checks.add(new Parts());
-        checks.add(new OwnPorts(plan));
-        if (plan.isConfigured()) {
-            checks.add(running);
-            addOthers(checks, plan, running::isThere);
+        checks.add(new DiskCheck(settings.dataDir(), settings.disksDir()));
+        checks.add(new ClockSyncCheck());
+        checks.add(new WireGuardCheck(settings.stringValue("tunnel.program")));
+        checks.add(new HardwareHealthCheck());
+        checks.add(new LocalPortCheck(context));
+        if (context.isConfigured()) {
+            checks.add(localNodeCheck);
+            addRemoteChecks(checks, context, localNodeCheck::isRunning);
         }
         return checks;
     }
 
     /** Adds what is to be seen of the other machines. */
-    private static void addOthers(List<Check> checks, Plan plan, BooleanSupplier isRunning) {
-        var settings = plan.settings();
+    private static void addRemoteChecks(List<Check> checks, DoctorContext context, BooleanSupplier isLocalNodeRunning) {
+        var settings = context.settings();
         var self = settings.self();
-        var others =
-                settings.directory().nodes().stream().filter(node -> !node.equals(self)).toList();
-        checks.add(new OtherNodes(others, plan.ports()));
-        checks.add(new LargePackets(others, plan.ports().cluster()));
+        var otherNodes =
+                settings.nodeDirectory().nodes().stream().filter(node -> !node.equals(self)).toList();
+        checks.add(new ConnectivityCheck(otherNodes, context.ports()));
+        checks.add(new MtuCheck(otherNodes, context.ports().cluster()));
         var agents = new TreeMap<String, FenceAgentSettings>();
         settings.fenceAgents()
                 .agents()
@@ -140,30 +140,30 @@ public final class DoctorCommand implements Callable<Integer> {
                         agents.put(server.value(), agent);
                     }
                 });
-        checks.add(new Fencing(agents, new FenceAgentReport(settings.dataDir()), isRunning));
+        checks.add(new FencingCheck(agents, new FenceAgentReport(settings.dataDir()), isLocalNodeRunning));
     }
 
     /** What was found before all else, which depends on it. */
-    private record Known(List<Finding> findings) implements Check {
+    private record ConfigCheck(List<Finding> findings) implements Check {
         @Override
-        public String about() {
-            return findings.getFirst().about();
+        public String subject() {
+            return findings.getFirst().subject();
         }
 
         @Override
-        public List<Finding> look() {
+        public List<Finding> run() {
             return findings;
         }
     }
 
     /** Prints a line for each finding, and its remedy below it. */
     static void print(PrintWriter out, List<Finding> findings) {
-        int width = findings.stream().mapToInt(one -> one.about().length()).max().orElse(0);
-        var line = "%-7s  %-" + Math.max(1, width) + "s  %s";
+        int subjectWidth = findings.stream().mapToInt(finding -> finding.subject().length()).max().orElse(0);
+        var lineFormat = "%-7s  %-" + Math.max(1, subjectWidth) + "s  %s";
         for (var finding : findings) {
-            out.println(line.formatted(finding.verdict().word(), finding.about(), finding.fact()));
+            out.println(lineFormat.formatted(finding.verdict().label(), finding.subject(), finding.description()));
             if (!finding.remedy().isEmpty()) {
-                out.println(line.formatted("", "", finding.remedy()));
+                out.println(lineFormat.formatted("", "", finding.remedy()));
             }
         }
     }

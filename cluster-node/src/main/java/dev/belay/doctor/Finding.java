@@ -6,11 +6,11 @@ import java.util.Locale;
  * What was looked at, and what came of it. It may quote files and other programs, so it is kept to
  * one line without control characters.
  *
- * @param about what was looked at, in a word or two
- * @param fact what is so, in a sentence
+ * @param subject what was looked at, in a word or two
+ * @param description what is so, in a sentence
  * @param remedy how to mend it, in a sentence; empty when there is nothing to mend
  */
-record Finding(String about, Verdict verdict, String fact, String remedy) {
+record Finding(String subject, Verdict verdict, String description, String remedy) {
     /** Worst first. */
     enum Verdict {
         /** Something does not work. */
@@ -21,40 +21,40 @@ record Finding(String about, Verdict verdict, String fact, String remedy) {
         UNKNOWN,
         GOOD;
 
-        String word() {
+        String label() {
             return name().toLowerCase(Locale.ROOT);
         }
     }
 
-    private static final int LONGEST = 600;
+    private static final int MAX_TEXT_LENGTH = 600;
 
     Finding {
-        about = plain(about);
-        fact = plain(fact);
-        remedy = plain(remedy);
+        subject = sanitize(subject);
+        description = sanitize(description);
+        remedy = sanitize(remedy);
     }
 
-    static Finding good(String about, String fact) {
-        return new Finding(about, Verdict.GOOD, fact, "");
+    static Finding good(String subject, String description) {
+        return new Finding(subject, Verdict.GOOD, description, "");
     }
 
-    static Finding unknown(String about, String fact, String remedy) {
-        return new Finding(about, Verdict.UNKNOWN, fact, remedy);
+    static Finding unknown(String subject, String description, String remedy) {
+        return new Finding(subject, Verdict.UNKNOWN, description, remedy);
     }
 
-    static Finding poor(String about, String fact, String remedy) {
-        return new Finding(about, Verdict.POOR, fact, remedy);
+    static Finding poor(String subject, String description, String remedy) {
+        return new Finding(subject, Verdict.POOR, description, remedy);
     }
 
-    static Finding bad(String about, String fact, String remedy) {
-        return new Finding(about, Verdict.BAD, fact, remedy);
+    static Finding bad(String subject, String description, String remedy) {
+        return new Finding(subject, Verdict.BAD, description, remedy);
     }
 
-    private static String plain(String text) {
-        var clean =
+    private static String sanitize(String text) {
+        var sanitized =
                 text.strip()
                         .replaceAll("\\s+", " ")
                         .replaceAll("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]", "?");
-        return clean.length() <= LONGEST ? clean : clean.substring(0, LONGEST) + "…";
+        return sanitized.length() <= MAX_TEXT_LENGTH ? sanitized : sanitized.substring(0, MAX_TEXT_LENGTH) + "…";
     }
 }

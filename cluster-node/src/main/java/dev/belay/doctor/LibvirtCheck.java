@@ -1,7 +1,7 @@
 package dev.belay.doctor;
 
-import dev.belay.qemu.libvirt.Claim;
-import dev.belay.qemu.libvirt.Hook;
+import dev.belay.qemu.libvirt.DomainClaim;
+import dev.belay.qemu.libvirt.LibvirtHook;
 import dev.belay.qemu.libvirt.TrialStart;
 import dev.belay.qemu.libvirt.Virsh;
 import dev.belay.replica.HypervisorException;
@@ -11,14 +11,14 @@ import java.util.List;
 /** Whether this server's libvirt, if it has one, can run adopted VMs. */
 record LibvirtCheck(String server) implements Check {
     @Override
-    public String about() {
+    public String subject() {
         return "libvirt";
     }
 
     @Override
-    public List<Finding> look() {
-        var claims = Claim.all();
-        if (!Virsh.isInstalled() && claims.isEmpty()) {
+    public List<Finding> run() {
+        var adoptedVms = DomainClaim.readAll();
+        if (!Virsh.isInstalled() && adoptedVms.isEmpty()) {
             return List.of();
         }
         var findings = new ArrayList<Finding>();
@@ -26,49 +26,49 @@ record LibvirtCheck(String server) implements Check {
         try {
             findings.add(
                     Finding.good(
-                            about(),
+                            subject(),
                             "libvirt %s is responding; %d of its VMs are adopted."
-                                    .formatted(virsh.version(false), claims.size())));
+                                    .formatted(virsh.checkVersion(false), adoptedVms.size())));
         } catch (HypervisorException e) {
-            return List.of(unusable(String.valueOf(e.getMessage())));
+            return List.of(unusableFinding(String.valueOf(e.getMessage())));
         }
-        if (!claims.isEmpty() && !new Hook(virsh).isInstalled()) {
+        if (!adoptedVms.isEmpty() && !new LibvirtHook(virsh).isInstalled()) {
             findings.add(
                     Finding.bad(
-                            about(),
-                            new Hook(virsh).file()
+                            subject(),
+                            new LibvirtHook(virsh).file()
                                     + " is missing or altered, so an adopted VM could be started twice.",
                             "Start the node, which reinstalls it."));
         }
-        for (var claim : claims) {
-            TrialStart.problem(claim.uuid())
-                    .ifPresent(why ->
+        for (var adoptedVm : adoptedVms) {
+            TrialStart.lastFailure(adoptedVm.uuid())
+                    .ifPresent(reason ->
                             findings.add(
                                     Finding.bad(
-                                            about(),
-                                            "This server cannot start " + claim.vm() + ".",
-                                            why)));
-            claim.edit(server)
-                    .ifPresent(edit ->
+                                            subject(),
+                                            "This server cannot start " + adoptedVm.vm() + ".",
+                                            reason)));
+            adoptedVm.externalEditWarning(server)
+                    .ifPresent(warning ->
                             findings.add(
                                     Finding.poor(
-                                            about(),
-                                            claim.vm() + " was edited in libvirt.",
-                                            edit)));
+                                            subject(),
+                                            adoptedVm.vm() + " was edited in libvirt.",
+                                            warning)));
         }
         return findings;
     }
 
     @Override
-    public Finding late() {
-        return unusable("libvirt is not responding. Restart it.");
+    public Finding timeoutFinding() {
+        return unusableFinding("libvirt is not responding. Restart it.");
     }
 
-    private Finding unusable(String why) {
+    private Finding unusableFinding(String reason) {
         return new Finding(
-                about(),
-                Claim.all().isEmpty() ? Finding.Verdict.POOR : Finding.Verdict.BAD,
+                subject(),
+                DomainClaim.readAll().isEmpty() ? Finding.Verdict.POOR : Finding.Verdict.BAD,
                 "Adopted VMs cannot run on this server.",
-                why);
+                reason);
     }
 }

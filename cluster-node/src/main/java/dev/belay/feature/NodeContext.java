@@ -4,15 +4,15 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.ClusterModel;
-import dev.belay.cluster.Lifeline;
+import dev.belay.cluster.LivenessPort;
 import dev.belay.cluster.NodeVersions;
 import dev.belay.config.NodeSettings;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Endpoint;
-import dev.belay.http.Limits;
-import dev.belay.http.Tasks;
+import dev.belay.http.ApiLimits;
+import dev.belay.http.TaskRegistry;
 import dev.belay.persistence.raft.RaftJournal;
-import dev.belay.replica.ServerLook;
+import dev.belay.replica.ServerInspector;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -33,11 +33,11 @@ public record NodeContext(
         RaftJournal journal,
         NodeVersions versions,
         BooleanSupplier isCaughtUp,
-        Lifeline lifeline,
-        Optional<ServerLook> hypervisor,
-        Notices notices,
-        Tasks tasks) {
-    public ApiContext api(Endpoint endpoint) {
-        return new ApiContext(reader, entities, servers, Limits.DEFAULT, endpoint, tasks);
+        LivenessPort livenessPort,
+        Optional<ServerInspector> hypervisor,
+        StatusSources statusSources,
+        TaskRegistry tasks) {
+    public ApiContext apiContext(Endpoint endpoint) {
+        return new ApiContext(reader, entities, servers, ApiLimits.DEFAULT, endpoint, tasks);
     }
 }

@@ -13,53 +13,53 @@ import java.util.concurrent.TimeUnit;
  * One call of a program of the fence-agents kind: options come as {@code key=value} lines on
  * standard input, the action last, and the exit status answers.
  *
- * @param status empty if it took too long and was killed
- * @param words what it printed: a child that it left behind may hold up their end, so they are
+ * @param exitStatus empty if it took too long and was killed
+ * @param output what it printed: a child that it left behind may hold up their end, so they are
  *     waited for, shortly, only by who wants them
  */
-record FenceAgentCall(String action, OptionalInt status, CompletableFuture<String> words) {
+record FenceAgentCall(String action, OptionalInt exitStatus, CompletableFuture<String> output) {
     /** Many times the longest metadata of any agent. */
-    private static final int MOST_READ = 1 << 20;
+    private static final int MAX_OUTPUT_BYTES = 1 << 20;
 
     /** What reports keep of it. */
-    private static final int MOST_TOLD = 4096;
+    private static final int MAX_REPORTED_CHARS = 4096;
 
-    String allOutput() {
-        return words.completeOnTimeout("", 1, TimeUnit.SECONDS).join();
+    String awaitOutput() {
+        return output.completeOnTimeout("", 1, TimeUnit.SECONDS).join();
     }
 
-    boolean answered(int expected) {
-        return status.equals(OptionalInt.of(expected));
+    boolean hasExitStatus(int expected) {
+        return exitStatus.equals(OptionalInt.of(expected));
     }
 
-    String told() {
-        if (status.isEmpty()) {
+    String describe() {
+        if (exitStatus.isEmpty()) {
             return "'%s' timed out and was killed".formatted(action);
         }
-        var all = allOutput();
+        var text = awaitOutput();
         return "'%s' exited with status %d: %s"
                 .formatted(
                         action,
-                        status.getAsInt(),
-                        all.substring(0, Math.min(all.length(), MOST_TOLD)));
+                        exitStatus.getAsInt(),
+                        text.substring(0, Math.min(text.length(), MAX_REPORTED_CHARS)));
     }
 
     /**
      * @throws IOException if it cannot be started
      */
-    static FenceAgentCall make(
-            ProcessBuilder program, Map<String, String> options, String action, Duration timeout)
+    static FenceAgentCall run(
+            ProcessBuilder processBuilder, Map<String, String> options, String action, Duration timeout)
             throws IOException, InterruptedException {
-        var process = program.start();
+        var process = processBuilder.start();
         try {
-            var words = new CompletableFuture<String>();
-            Thread.ofVirtual().start(() -> read(process, words));
-            tell(process, options, action);
-            boolean ended = process.waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS);
+            var output = new CompletableFuture<String>();
+            Thread.ofVirtual().start(() -> readOutput(process, output));
+            writeInput(process, options, action);
+            boolean hasExited = process.waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS);
             return new FenceAgentCall(
                     action,
-                    ended ? OptionalInt.of(process.exitValue()) : OptionalInt.empty(),
-                    words);
+                    hasExited ? OptionalInt.of(process.exitValue()) : OptionalInt.empty(),
+                    output);
         } finally {
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             // The process itself would also close its output, and lose what nobody has read yet.
@@ -67,17 +67,17 @@ record FenceAgentCall(String action, OptionalInt status, CompletableFuture<Strin
         }
     }
 
-    private static void read(Process process, CompletableFuture<String> words) {
+    private static void readOutput(Process process, CompletableFuture<String> output) {
         try (var stream = process.getInputStream()) {
-            words.complete(
-                    new String(stream.readNBytes(MOST_READ), StandardCharsets.UTF_8).strip());
+            output.complete(
+                    new String(stream.readNBytes(MAX_OUTPUT_BYTES), StandardCharsets.UTF_8).strip());
             stream.transferTo(OutputStream.nullOutputStream());
         } catch (IOException e) {
-            words.complete("(no output: " + e.getMessage() + ")");
+            output.complete("(no output: " + e.getMessage() + ")");
         }
     }
 
-    private static void tell(Process process, Map<String, String> options, String action) {
+    private static void writeInput(Process process, Map<String, String> options, String action) {
         var lines = new StringBuilder();
         options.forEach((key, value) -> lines.append(key).append('=').append(value).append('\n'));
         lines.append("action=").append(action).append('\n');

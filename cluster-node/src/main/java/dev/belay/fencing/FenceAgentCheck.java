@@ -11,11 +11,11 @@ import java.util.Optional;
  * that say by themselves that they have this action, and Belay's own.
  */
 public final class FenceAgentCheck {
-    private static final int ON = 0;
-    private static final int OFF = 2;
+    private static final int EXIT_POWERED_ON = 0;
+    private static final int EXIT_POWERED_OFF = 2;
 
     /** In the folder docker of Belay's package. */
-    private static final String BELAYS = "fence-container";
+    private static final String BUNDLED_AGENT = "fence-container";
 
     private final FenceAgentMetadata metadata;
 
@@ -30,47 +30,47 @@ public final class FenceAgentCheck {
     /**
      * What an agent answered, or would answer if it is not asked.
      *
-     * @param asked whether it was
-     * @param off whether it says that the server is off
-     * @param trouble why it would be of no use; empty: it works, as far as that is known
+     * @param wasTested whether it was
+     * @param reportsOff whether it says that the server is off
+     * @param error why it would be of no use; empty: it works, as far as that is known
      */
-    public record Seen(boolean asked, boolean off, Optional<String> trouble) {
-        private static final Seen NOTHING = new Seen(false, false, Optional.empty());
+    public record Result(boolean wasTested, boolean reportsOff, Optional<String> error) {
+        private static final Result NOT_TESTED = new Result(false, false, Optional.empty());
 
-        private static Seen trouble(String why) {
-            return new Seen(true, false, Optional.of(why));
+        private static Result failure(String reason) {
+            return new Result(true, false, Optional.of(reason));
         }
     }
 
     /**
-     * @param limit for each call of the program
+     * @param timeout for each call of the program
      */
-    public Seen at(FenceAgentSettings agent, Duration limit) throws InterruptedException {
+    public Result test(FenceAgentSettings agent, Duration timeout) throws InterruptedException {
         var program = agent.program();
         try {
-            if (!isBelays(program)) {
+            if (!isBundled(program)) {
                 if (!FenceAgentProgram.isStandard(program)) {
-                    return Seen.NOTHING;
+                    return Result.NOT_TESTED;
                 }
-                var said = metadata.ask(program, limit);
-                var refusal = metadata.knownRefusal(program);
-                if (refusal.isPresent()) {
-                    return Seen.trouble(refusal.get());
+                var descriptor = metadata.fetch(program, timeout);
+                var rejectionReason = metadata.cachedRejectionReason(program);
+                if (rejectionReason.isPresent()) {
+                    return Result.failure(rejectionReason.get());
                 }
-                if (said.filter(known -> known.actions().contains("status")).isEmpty()) {
-                    return Seen.NOTHING;
+                if (descriptor.filter(agentInfo -> agentInfo.actions().contains("status")).isEmpty()) {
+                    return Result.NOT_TESTED;
                 }
             }
-            var status = FenceAgentProgram.call(agent, "status", limit);
-            return status.answered(ON) || status.answered(OFF)
-                    ? new Seen(true, status.answered(OFF), Optional.empty())
-                    : Seen.trouble("%s: %s".formatted(program, status.told()));
+            var statusCall = FenceAgentProgram.call(agent, "status", timeout);
+            return statusCall.hasExitStatus(EXIT_POWERED_ON) || statusCall.hasExitStatus(EXIT_POWERED_OFF)
+                    ? new Result(true, statusCall.hasExitStatus(EXIT_POWERED_OFF), Optional.empty())
+                    : Result.failure("%s: %s".formatted(program, statusCall.describe()));
         } catch (IOException e) {
-            return Seen.trouble("%s could not be run: %s".formatted(program, e.getMessage()));
+            return Result.failure("%s could not be run: %s".formatted(program, e.getMessage()));
         }
     }
 
-    private static boolean isBelays(String program) {
-        return program.endsWith("/" + BELAYS);
+    private static boolean isBundled(String program) {
+        return program.endsWith("/" + BUNDLED_AGENT);
     }
 }

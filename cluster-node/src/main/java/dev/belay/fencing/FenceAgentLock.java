@@ -8,46 +8,46 @@ import org.jspecify.annotations.Nullable;
  */
 public final class FenceAgentLock {
     /** Orders that are under way. Guarded by this. */
-    private int orders;
+    private int activePowerOffs;
 
     /** The thread that only looks. Guarded by this. */
-    private @Nullable Thread looking;
+    private @Nullable Thread checkThread;
 
     /** Whether the present look was interrupted for an order. Guarded by this. */
-    private boolean madeWay;
+    private boolean preempted;
 
-    /** Whether the caller may look, until it says {@link #looked}. It may be interrupted. */
-    synchronized boolean mayLook() {
-        if (orders > 0) {
+    /** Whether the caller may look, until it says {@link #endCheck}. It may be interrupted. */
+    synchronized boolean tryBeginCheck() {
+        if (activePowerOffs > 0) {
             return false;
         }
-        looking = Thread.currentThread();
-        madeWay = false;
+        checkThread = Thread.currentThread();
+        preempted = false;
         return true;
     }
 
-    synchronized void looked() {
-        looking = null;
-        if (madeWay) {
+    synchronized void endCheck() {
+        checkThread = null;
+        if (preempted) {
             // The interruption may have come too late to end the look.
             var _ = Thread.interrupted();
         }
     }
 
     /** Whether a look that was interrupted had to make way, also for an order that is over. */
-    synchronized boolean hasMadeWay() {
-        return madeWay;
+    synchronized boolean wasPreempted() {
+        return preempted;
     }
 
-    synchronized void beginOrder() {
-        orders++;
-        if (looking != null) {
-            madeWay = true;
-            looking.interrupt();
+    synchronized void beginPowerOff() {
+        activePowerOffs++;
+        if (checkThread != null) {
+            preempted = true;
+            checkThread.interrupt();
         }
     }
 
-    synchronized void endOrder() {
-        orders--;
+    synchronized void endPowerOff() {
+        activePowerOffs--;
     }
 }

@@ -19,20 +19,20 @@ import org.jspecify.annotations.Nullable;
  * are not believed: they answer "off" while the server runs.
  */
 public final class FenceAgentMetadata {
-    private static final String ROOT = "<resource-agent";
+    private static final String ROOT_ELEMENT = "<resource-agent";
 
     /**
      * Its {@code status} reads back the message that its {@code off} has left for the server, and
      * not whether anybody has read that.
      */
-    private static final String MESSENGER = "fence_sbd";
+    private static final String SBD_AGENT = "fence_sbd";
 
     /**
      * An agent in its own words.
      *
      * @param name that of the standard agent, whatever its file is called
      */
-    record Said(String name, Set<String> actions) {
+    record Descriptor(String name, Set<String> actions) {
         /**
          * Some cut only a server's storage or a port of its switch. By the standard of fence agents
          * these, and only these, have no action {@code reboot}.
@@ -43,11 +43,11 @@ public final class FenceAgentMetadata {
     }
 
     /** By program, empty for one without metadata; those that did not answer are missing. */
-    private final ConcurrentMap<String, Optional<Said>> known = new ConcurrentHashMap<>();
+    private final ConcurrentMap<String, Optional<Descriptor>> cache = new ConcurrentHashMap<>();
 
     /** Why the program is known already not to be believed; asks nobody. */
-    Optional<String> knownRefusal(String program) {
-        return refusal(program, known.getOrDefault(program, Optional.empty()));
+    Optional<String> cachedRejectionReason(String program) {
+        return rejectionReason(program, cache.getOrDefault(program, Optional.empty()));
     }
 
     /**
@@ -55,45 +55,45 @@ public final class FenceAgentMetadata {
      *
      * @throws IOException if it cannot be started
      */
-    Optional<String> refusal(String program, Duration timeout)
+    Optional<String> rejectionReason(String program, Duration timeout)
             throws IOException, InterruptedException {
-        return refusal(program, ask(program, timeout));
+        return rejectionReason(program, fetch(program, timeout));
     }
 
-    private static Optional<String> refusal(String program, Optional<Said> said) {
-        if (program.endsWith("/" + MESSENGER)
-                || program.equals(MESSENGER)
-                || said.filter(agent -> agent.name().equals(MESSENGER)).isPresent()) {
+    private static Optional<String> rejectionReason(String program, Optional<Descriptor> descriptor) {
+        if (program.endsWith("/" + SBD_AGENT)
+                || program.equals(SBD_AGENT)
+                || descriptor.filter(agent -> agent.name().equals(SBD_AGENT)).isPresent()) {
             return Optional.of(
                     program
                             + " only leaves a message for the server and reports 'off' before the server has read it. Use an agent that cuts the power");
         }
-        return said.filter(Said::leavesServersRunning)
+        return descriptor.filter(Descriptor::leavesServersRunning)
                 .map(_ ->
                         program
                                 + " has no 'reboot' action, so it only disconnects storage or a network port and leaves the server running. Use an agent that cuts the power");
     }
 
     /** Asks the program unless it has answered before. */
-    Optional<Said> ask(String program, Duration timeout) throws IOException, InterruptedException {
-        var before = known.get(program);
-        if (before != null) {
-            return before;
+    Optional<Descriptor> fetch(String program, Duration timeout) throws IOException, InterruptedException {
+        var cached = cache.get(program);
+        if (cached != null) {
+            return cached;
         }
         // Python warns on standard error, in the middle of the answer.
-        var process = new ProcessBuilder(program).redirectError(ProcessBuilder.Redirect.DISCARD);
-        var call = FenceAgentCall.make(process, Map.of(), "metadata", timeout);
-        if (call.status().isEmpty()) {
+        var builder = new ProcessBuilder(program).redirectError(ProcessBuilder.Redirect.DISCARD);
+        var call = FenceAgentCall.run(builder, Map.of(), "metadata", timeout);
+        if (call.exitStatus().isEmpty()) {
             return Optional.empty();
         }
-        var said = read(call.allOutput());
-        known.put(program, said);
-        return said;
+        var descriptor = parse(call.awaitOutput());
+        cache.put(program, descriptor);
+        return descriptor;
     }
 
     /** Empty: there is no whole list of actions in it. */
-    static Optional<Said> read(String metadata) {
-        int start = metadata.indexOf(ROOT);
+    static Optional<Descriptor> parse(String metadata) {
+        int start = metadata.indexOf(ROOT_ELEMENT);
         if (start < 0) {
             return Optional.empty();
         }
@@ -105,18 +105,18 @@ public final class FenceAgentMetadata {
             var name = "";
             var actions = new HashSet<String>();
             while (xml.hasNext()) {
-                int part = xml.next();
-                if (part == XMLStreamConstants.START_ELEMENT) {
+                int event = xml.next();
+                if (event == XMLStreamConstants.START_ELEMENT) {
                     switch (xml.getLocalName()) {
-                        case "resource-agent" -> name = text(xml.getAttributeValue(null, "name"));
-                        case "action" -> actions.add(text(xml.getAttributeValue(null, "name")));
+                        case "resource-agent" -> name = nullToEmpty(xml.getAttributeValue(null, "name"));
+                        case "action" -> actions.add(nullToEmpty(xml.getAttributeValue(null, "name")));
                         default -> {
                             // Its parameters do not matter here.
                         }
                     }
-                } else if (part == XMLStreamConstants.END_ELEMENT
+                } else if (event == XMLStreamConstants.END_ELEMENT
                         && xml.getLocalName().equals("actions")) {
-                    return Optional.of(new Said(name, Set.copyOf(actions)));
+                    return Optional.of(new Descriptor(name, Set.copyOf(actions)));
                 }
             }
             return Optional.empty();
@@ -125,7 +125,7 @@ public final class FenceAgentMetadata {
         }
     }
 
-    private static String text(@Nullable String attribute) {
+    private static String nullToEmpty(@Nullable String attribute) {
         return attribute == null ? "" : attribute;
     }
 }

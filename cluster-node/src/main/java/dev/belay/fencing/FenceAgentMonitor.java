@@ -22,116 +22,116 @@ public final class FenceAgentMonitor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(FenceAgentMonitor.class);
 
     /** Each agent is a Python that starts, and a node that comes back has to join first. */
-    private static final Duration AFTER_START = Duration.ofSeconds(10);
+    private static final Duration INITIAL_DELAY = Duration.ofSeconds(10);
 
     /** Nodes that start together ask one after the other, too. */
-    private static final Duration TURN = Duration.ofSeconds(30);
+    private static final Duration STAGGER_DELAY = Duration.ofSeconds(30);
 
     private static final Duration PERIOD = Duration.ofHours(1);
 
     private final ServerName self;
     private final Map<ServerName, FenceAgentSettings> agents;
-    private final FenceAgentCheck look;
-    private final FenceAgentLock turns;
-    private final FenceAgentProgram orders;
-    private final Predicate<ServerName> answers;
+    private final FenceAgentCheck agentCheck;
+    private final FenceAgentLock lock;
+    private final FenceAgentProgram agentProgram;
+    private final Predicate<ServerName> isResponding;
     private final FenceAgentReport report;
     private final PeriodicTask task;
 
     /** Why an agent is of no use, by its server; an empty text: it works. */
-    private final Map<String, String> troubles = new ConcurrentHashMap<>();
+    private final Map<String, String> errorsByServer = new ConcurrentHashMap<>();
 
     /**
-     * @param orders hears which agents are about another machine
-     * @param answers whether a server answers this node now
+     * @param agentProgram hears which agents are about another machine
+     * @param isResponding whether a server answers this node now
      */
     public FenceAgentMonitor(
             NodeDirectory nodes,
             Map<ServerName, FenceAgentSettings> agents,
-            FenceAgentCheck look,
-            FenceAgentLock turns,
-            FenceAgentProgram orders,
-            Predicate<ServerName> answers,
+            FenceAgentCheck agentCheck,
+            FenceAgentLock lock,
+            FenceAgentProgram agentProgram,
+            Predicate<ServerName> isResponding,
             FenceAgentReport report) {
         this.self = nodes.self();
         this.agents = Map.copyOf(agents);
-        this.look = look;
-        this.turns = turns;
-        this.orders = orders;
-        this.answers = answers;
+        this.agentCheck = agentCheck;
+        this.lock = lock;
+        this.agentProgram = agentProgram;
+        this.isResponding = isResponding;
         this.report = report;
-        int turn = nodes.nodes().indexOf(nodes.selfNode());
+        int nodeIndex = nodes.nodes().indexOf(nodes.selfNode());
         this.task =
                 new PeriodicTask(
                         "fence-agents",
                         "check the fence agents",
-                        AFTER_START.plus(TURN.multipliedBy(turn)),
-                        untilTurn(turn, nodes.nodes().size()),
-                        this::lookAtAll);
+                        INITIAL_DELAY.plus(STAGGER_DELAY.multipliedBy(nodeIndex)),
+                        delayUntilSlot(nodeIndex, nodes.nodes().size()),
+                        this::checkAll);
     }
 
     public void start() {
-        report.forget();
+        report.delete();
         if (!agents.isEmpty()) {
             task.start();
         }
     }
 
-    private static Supplier<Duration> untilTurn(int turn, int nodes) {
-        long own = PERIOD.toMillis() * turn / nodes;
+    private static Supplier<Duration> delayUntilSlot(int nodeIndex, int nodeCount) {
+        long offsetMillis = PERIOD.toMillis() * nodeIndex / nodeCount;
         return () ->
                 Duration.ofMillis(
-                        1 + Math.floorMod(own - System.currentTimeMillis(), PERIOD.toMillis()));
+                        1 + Math.floorMod(offsetMillis - System.currentTimeMillis(), PERIOD.toMillis()));
     }
 
     /** A node never switches off its own server, and often cannot reach the device for that. */
-    void lookAtAll() throws InterruptedException {
+    void checkAll() throws InterruptedException {
         for (var agent : agents.entrySet()) {
-            if (!agent.getKey().equals(self) && turns.mayLook()) {
+            if (!agent.getKey().equals(self) && lock.tryBeginCheck()) {
                 try {
-                    lookAt(agent.getKey(), agent.getValue());
+                    check(agent.getKey(), agent.getValue());
                 } catch (InterruptedException e) {
-                    if (!turns.hasMadeWay()) {
+                    if (!lock.wasPreempted()) {
                         throw e;
                     }
                 } finally {
-                    turns.looked();
+                    lock.endCheck();
                 }
             }
         }
-        report.write(troubles);
+        report.write(errorsByServer);
     }
 
-    private void lookAt(ServerName server, FenceAgentSettings agent) throws InterruptedException {
-        boolean answered = answers.test(server);
-        var seen = look.at(agent, agent.timeout());
-        if (!seen.asked()) {
+    private void check(ServerName server, FenceAgentSettings agent) throws InterruptedException {
+        boolean wasResponding = isResponding.test(server);
+        var result = agentCheck.test(agent, agent.timeout());
+        if (!result.wasTested()) {
             return;
         }
-        boolean isWrongOne = seen.off() && answered && answers.test(server);
-        orders.isMisdirected(server, isWrongOne);
-        var trouble =
-                isWrongOne
+        boolean targetsWrongMachine = result.reportsOff() && wasResponding && isResponding.test(server);
+        agentProgram.setAgentTargetsWrongMachine(server, targetsWrongMachine);
+        var error =
+                targetsWrongMachine
                         ? agent.program()
                                 + " reports the server as off although it is responding, so the agent's options point to the wrong machine"
-                        : seen.trouble().orElse("");
-        var before = Optional.ofNullable(troubles.put(server.value(), trouble)).orElse("");
-        if (trouble.equals(before)) {
+                        : result.error().orElse("");
+        var previousError = Optional.ofNullable(errorsByServer.put(server.value(), error)).orElse("");
+        if (error.equals(previousError)) {
             return;
         }
-        if (trouble.isEmpty()) {
+        if (error.isEmpty()) {
             LOG.info("fence agent for {} is working now", server);
         } else {
             LOG.error(
                     "fence agent for {} does not work from this node: {}. Failover from that server will wait for its lease to expire",
                     server,
-                    trouble);
+                    error);
         }
     }
 
     /** Why the fence agent of a server would fail, by the last look at it. */
-    public Optional<String> trouble(ServerName server) {
-        return Optional.ofNullable(troubles.get(server.value())).filter(why -> !why.isEmpty());
+    public Optional<String> lastError(ServerName server) {
+        return Optional.ofNullable(errorsByServer.get(server.value())).filter(error -> !error.isEmpty());
     }
 
     @Override

@@ -15,35 +15,35 @@ import java.util.concurrent.ConcurrentHashMap;
  * ordered and {@code status} then said off (exit 2), as safety.md 15 asks.
  */
 public final class FenceAgentProgram implements FenceAgent {
-    private static final int STATUS_OFF = 2;
+    private static final int EXIT_POWERED_OFF = 2;
 
     /**
      * The names of all standard agents begin so, and they know the action {@code metadata}. Another
      * program might take it for an order, and is asked only about a server that is off.
      */
-    private static final String STANDARD_NAME = "fence_";
+    private static final String STANDARD_PREFIX = "fence_";
 
     /** Metadata is only printed. An own program that does not know the word may hang. */
-    private static final Duration SHORT_LOOK = Duration.ofSeconds(5);
+    private static final Duration METADATA_TIMEOUT = Duration.ofSeconds(5);
 
     private final Map<ServerName, FenceAgentSettings> agents;
     private final FenceAgentMetadata metadata;
-    private final FenceAgentLock turns;
+    private final FenceAgentLock lock;
 
     /** Servers whose agents say "off" of them while they answer: those name another machine. */
-    private final Set<ServerName> misdirected = ConcurrentHashMap.newKeySet();
+    private final Set<ServerName> serversWithMisconfiguredAgent = ConcurrentHashMap.newKeySet();
 
     public FenceAgentProgram(
             Map<ServerName, FenceAgentSettings> agents,
             FenceAgentMetadata metadata,
-            FenceAgentLock turns) {
+            FenceAgentLock lock) {
         this.agents = Map.copyOf(agents);
         this.metadata = metadata;
-        this.turns = turns;
+        this.lock = lock;
     }
 
     static boolean isStandard(String program) {
-        return program.startsWith(STANDARD_NAME, program.lastIndexOf('/') + 1);
+        return program.startsWith(STANDARD_PREFIX, program.lastIndexOf('/') + 1);
     }
 
     @Override
@@ -52,26 +52,26 @@ public final class FenceAgentProgram implements FenceAgent {
     }
 
     @Override
-    public CompletableFuture<Result> off(ServerName server) {
+    public CompletableFuture<Result> powerOff(ServerName server) {
         var agent = agents.get(server);
         if (agent == null) {
             return CompletableFuture.completedFuture(
                     new Result(false, "no fence agent is configured for " + server));
         }
-        if (misdirected.contains(server)) {
+        if (serversWithMisconfiguredAgent.contains(server)) {
             return CompletableFuture.completedFuture(
                     new Result(false, agent.program() + " is configured for the wrong machine"));
         }
-        turns.beginOrder();
+        lock.beginPowerOff();
         var result = new CompletableFuture<Result>();
         var thread =
                 Thread.ofVirtual()
                         .name("fence-" + server)
                         .start(() -> {
                             try {
-                                result.complete(offThenStatus(agent));
+                                result.complete(powerOffAndConfirm(agent));
                             } finally {
-                                turns.endOrder();
+                                lock.endPowerOff();
                             }
                         });
         result.whenComplete((_, _) -> {
@@ -83,51 +83,51 @@ public final class FenceAgentProgram implements FenceAgent {
     }
 
     /** Whether the agent of a server is about another machine, as far as that was seen. */
-    void isMisdirected(ServerName server, boolean is) {
-        if (is) {
-            misdirected.add(server);
+    void setAgentTargetsWrongMachine(ServerName server, boolean targetsWrongMachine) {
+        if (targetsWrongMachine) {
+            serversWithMisconfiguredAgent.add(server);
         } else {
-            misdirected.remove(server);
+            serversWithMisconfiguredAgent.remove(server);
         }
     }
 
-    private Result offThenStatus(FenceAgentSettings agent) {
+    private Result powerOffAndConfirm(FenceAgentSettings agent) {
         var program = agent.program();
-        var known = metadata.knownRefusal(program);
-        if (known.isPresent()) {
-            return new Result(false, known.get());
+        var cachedRejection = metadata.cachedRejectionReason(program);
+        if (cachedRejection.isPresent()) {
+            return new Result(false, cachedRejection.get());
         }
         try {
-            var off = call(agent, "off");
-            if (off.answered(STATUS_OFF)) {
+            var offCall = call(agent, "off");
+            if (offCall.hasExitStatus(EXIT_POWERED_OFF)) {
                 // No agent answers an order so. Shells and Python do, when a program is broken, and
                 // the same answer to the next call would be taken for "off".
                 return new Result(
-                        false, "%s rejected the command: %s".formatted(program, off.told()));
+                        false, "%s rejected the command: %s".formatted(program, offCall.describe()));
             }
             // Also after a failure: it may have taken longer than the agent waited.
-            var status = call(agent, "status");
-            if (!status.answered(STATUS_OFF)) {
+            var statusCall = call(agent, "status");
+            if (!statusCall.hasExitStatus(EXIT_POWERED_OFF)) {
                 return new Result(
                         false,
                         "%s %s, then %s"
                                 .formatted(
                                         program,
-                                        off.answered(0)
+                                        offCall.hasExitStatus(0)
                                                 ? "accepted 'off'"
-                                                : "failed: " + off.told(),
-                                        status.told()));
+                                                : "failed: " + offCall.describe(),
+                                        statusCall.describe()));
             }
-            var refusal = metadata.refusal(program, SHORT_LOOK);
-            if (refusal.isPresent()) {
-                return new Result(false, refusal.get());
+            var rejection = metadata.rejectionReason(program, METADATA_TIMEOUT);
+            if (rejection.isPresent()) {
+                return new Result(false, rejection.get());
             }
             return new Result(
                     true,
-                    off.answered(0)
+                    offCall.hasExitStatus(0)
                             ? program + " powered the server off and confirmed it"
                             : "%s confirmed that the server is off after %s"
-                                    .formatted(program, off.told()));
+                                    .formatted(program, offCall.describe()));
         } catch (IOException e) {
             return new Result(false, "%s could not be run: %s".formatted(program, e.getMessage()));
         } catch (InterruptedException _) {
@@ -141,12 +141,12 @@ public final class FenceAgentProgram implements FenceAgent {
         return call(agent, action, agent.timeout());
     }
 
-    static FenceAgentCall call(FenceAgentSettings agent, String action, Duration limit)
+    static FenceAgentCall call(FenceAgentSettings agent, String action, Duration timeout)
             throws IOException, InterruptedException {
-        return FenceAgentCall.make(
+        return FenceAgentCall.run(
                 new ProcessBuilder(agent.program()).redirectErrorStream(true),
                 agent.options(),
                 action,
-                limit);
+                timeout);
     }
 }

@@ -16,29 +16,29 @@ import org.slf4j.LoggerFactory;
  */
 public final class FenceAgentReport {
     private static final Logger LOG = LoggerFactory.getLogger(FenceAgentReport.class);
-    private static final String FILE = "fence-agents";
+    private static final String FILE_NAME = "fence-agents";
 
     private final Path file;
 
     public FenceAgentReport(Path dataDir) {
-        this.file = dataDir.resolve(FILE);
+        this.file = dataDir.resolve(FILE_NAME);
     }
 
     /**
-     * @param troubles why an agent is of no use, by its server; empty: it works
+     * @param errorsByServer why an agent is of no use, by its server; empty: it works
      */
-    void write(Map<String, String> troubles) {
-        var lines = new Properties();
-        lines.putAll(troubles);
+    void write(Map<String, String> errorsByServer) {
+        var properties = new Properties();
+        properties.putAll(errorsByServer);
         try (var out = Files.newBufferedWriter(file)) {
-            lines.store(out, null);
+            properties.store(out, null);
         } catch (IOException e) {
             LOG.debug("cannot save the fence agent report", e);
         }
     }
 
     /** What an earlier process has seen may be so no more. */
-    void forget() {
+    void delete() {
         try {
             Files.deleteIfExists(file);
         } catch (IOException e) {
@@ -48,15 +48,15 @@ public final class FenceAgentReport {
 
     /** Empty: the node has not asked them yet. */
     public Optional<Map<String, String>> read() {
-        var lines = new Properties();
+        var properties = new Properties();
         try (var in = Files.newBufferedReader(file)) {
-            lines.load(in);
+            properties.load(in);
         } catch (IOException _) {
             return Optional.empty();
         }
-        var troubles = new TreeMap<String, String>();
-        lines.stringPropertyNames()
-                .forEach(server -> troubles.put(server, lines.getProperty(server, "")));
-        return Optional.of(troubles);
+        var errorsByServer = new TreeMap<String, String>();
+        properties.stringPropertyNames()
+                .forEach(server -> errorsByServer.put(server, properties.getProperty(server, "")));
+        return Optional.of(errorsByServer);
     }
 }

@@ -1,8 +1,8 @@
 package dev.belay.foreign;
 
-import dev.belay.model.CardModel;
+import dev.belay.model.NicModel;
 import dev.belay.model.Firmware;
-import dev.belay.model.GuestSystem;
+import dev.belay.model.GuestOs;
 import java.util.List;
 import java.util.Optional;
 
@@ -17,7 +17,7 @@ public record ForeignVm(
         Optional<String> name,
         int cpus,
         long memoryMiB,
-        Optional<GuestSystem> system,
+        Optional<GuestOs> guestOs,
         Firmware firmware,
         boolean tpm,
         Optional<String> uuid,
@@ -42,44 +42,44 @@ public record ForeignVm(
      */
     public record Disk(
             String id,
-            Origin origin,
+            DiskLocation location,
             String controller,
             boolean virtio,
             Optional<Long> sizeBytes) {}
 
     /** Where a disk's data is. */
-    public sealed interface Origin {}
+    public sealed interface DiskLocation {}
 
     /**
      * A file, named exactly as in the description, so it may be an absolute or Windows path.
      *
      * @param format a qemu-img format name, if the description gives one
      * @param length of the file in bytes, if the description gives it
-     * @param parents how many parent disks the description says it has at least
+     * @param minParentCount how many parent disks the description says it has at least
      */
-    public record File(
+    public record ImageFile(
             String reference,
             Optional<String> format,
             boolean gzip,
             Optional<Long> length,
-            int parents)
-            implements Origin {
-        public File(String reference, Optional<String> format, boolean gzip) {
+            int minParentCount)
+            implements DiskLocation {
+        public ImageFile(String reference, Optional<String> format, boolean gzip) {
             this(reference, format, gzip, Optional.empty(), 0);
         }
     }
 
     /** A Proxmox volume. Its file may have been copied next to the description. */
-    public record Volume(String reference) implements Origin {}
+    public record ProxmoxVolume(String reference) implements DiskLocation {}
 
     /** A network disk, or a file whose bytes are not the disk. The user has to supply a copy. */
-    public record External(String reference) implements Origin {}
+    public record ExternalDisk(String reference) implements DiskLocation {}
 
     /** Chunks of 1 MiB in this directory of an XVA, such as {@code Ref:12}. */
-    public record Chunks(String directory) implements Origin {}
+    public record XvaChunks(String directory) implements DiskLocation {}
 
     /** A disk without data. */
-    public record Blank() implements Origin {}
+    public record BlankDisk() implements DiskLocation {}
 
     /**
      * A NIC of the guest.
@@ -91,7 +91,7 @@ public record ForeignVm(
     public record Nic(
             String network,
             Optional<String> mac,
-            CardModel model,
+            NicModel model,
             String sourceModel,
             Optional<Integer> vlan) {}
 }

@@ -4,8 +4,8 @@ package dev.belay.foreign;
 public final class ImportException extends RuntimeException {
     private final String remedy;
 
-    public ImportException(String cause, String remedy) {
-        super(cause);
+    public ImportException(String message, String remedy) {
+        super(message);
         this.remedy = remedy;
     }
 

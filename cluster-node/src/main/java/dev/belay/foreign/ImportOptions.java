@@ -1,6 +1,6 @@
 package dev.belay.foreign;
 
-import dev.belay.model.GuestSystem;
+import dev.belay.model.GuestOs;
 import java.util.List;
 import java.util.Optional;
 
@@ -11,7 +11,7 @@ import java.util.Optional;
  * @param networks each is {@code [SOURCE=]BRIDGE[:VLAN]}
  */
 public record ImportOptions(
-        Optional<String> name, Optional<GuestSystem> system, List<String> networks) {
+        Optional<String> name, Optional<GuestOs> guestOs, List<String> networks) {
     public ImportOptions {
         networks = List.copyOf(networks);
     }

@@ -8,9 +8,9 @@ final class OvfDialects {
     private OvfDialects() {}
 
     /** Returns one of VMware's settings. */
-    static String vmware(Node parent, String key) {
-        for (var kind : List.of("Config", "ExtraConfig")) {
-            for (var setting : parent.all(kind)) {
+    static String vmwareSetting(ConfigNode parent, String key) {
+        for (var elementName : List.of("Config", "ExtraConfig")) {
+            for (var setting : parent.findAll(elementName)) {
                 if (setting.attribute("key").equalsIgnoreCase(key)) {
                     return setting.attribute("value");
                 }
@@ -19,8 +19,8 @@ final class OvfDialects {
         return "";
     }
 
-    private static String xen(Node hardware, String name) {
-        return hardware.all("VirtualSystemOtherConfigurationData").stream()
+    private static String xenSetting(ConfigNode hardware, String name) {
+        return hardware.findAll("VirtualSystemOtherConfigurationData").stream()
                 .filter(setting -> setting.attribute("Name").equals(name))
                 .map(setting -> setting.text("Value"))
                 .findFirst()
@@ -28,7 +28,7 @@ final class OvfDialects {
     }
 
     /** Returns a value from one of XenCenter's lists, such as {@code firmware=uefi;order=dc}. */
-    static String option(String list, String key) {
+    static String xenOption(String list, String key) {
         return Stream.of(list.split("[;,]", -1))
                 .map(String::strip)
                 .filter(option -> option.startsWith(key + "="))
@@ -37,32 +37,32 @@ final class OvfDialects {
                 .orElse("");
     }
 
-    static void readFirmware(Draft vm, Node system) {
-        var hardware = system.at("VirtualHardwareSection");
-        if (!xen(hardware, "PV_bootloader").isEmpty()
-                && xen(hardware, "HVM_boot_policy").isEmpty()) {
-            throw Draft.paravirtualized();
+    static void readFirmware(ForeignVmBuilder builder, ConfigNode virtualSystem) {
+        var hardware = virtualSystem.atPath("VirtualHardwareSection");
+        if (!xenSetting(hardware, "PV_bootloader").isEmpty()
+                && xenSetting(hardware, "HVM_boot_policy").isEmpty()) {
+            throw ForeignVmBuilder.paravirtualizedGuestError();
         }
-        var xen = option(xen(hardware, "HVM_boot_params"), "firmware");
+        var xenFirmware = xenOption(xenSetting(hardware, "HVM_boot_params"), "firmware");
         // oVirt's types are i440FX with BIOS, and Q35 with BIOS, UEFI or Secure Boot.
-        var ovirt = Values.oneOf(system.text("BiosType"), "BiosType", "0", "1", "2", "3");
-        if (!xen.isEmpty()) {
-            vm.xenFirmware(xen, option(xen(hardware, "platform"), "secureboot"));
-        } else if (!ovirt.isEmpty()) {
-            vm.firmware(ovirt.equals("2") || ovirt.equals("3"), ovirt.equals("3"));
+        var ovirtBiosType = DescriptionValues.requireOneOf(virtualSystem.text("BiosType"), "BiosType", "0", "1", "2", "3");
+        if (!xenFirmware.isEmpty()) {
+            builder.xenFirmware(xenFirmware, xenOption(xenSetting(hardware, "platform"), "secureboot"));
+        } else if (!ovirtBiosType.isEmpty()) {
+            builder.firmware(ovirtBiosType.equals("2") || ovirtBiosType.equals("3"), ovirtBiosType.equals("3"));
         } else {
-            var virtualBox = system.at("Machine", "Hardware", "Firmware").attribute("type");
-            vm.firmware(
-                    Vmx.isUefi(Values.first(vmware(hardware, "firmware"), virtualBox)),
+            var virtualBoxFirmware = virtualSystem.atPath("Machine", "Hardware", "Firmware").attribute("type");
+            builder.firmware(
+                    VmxReader.isUefi(DescriptionValues.firstNonEmpty(vmwareSetting(hardware, "firmware"), virtualBoxFirmware)),
                     Stream.of("bootOptions.efiSecureBootEnabled", "uefi.secureBoot.enabled")
-                            .anyMatch(key -> Values.flag(vmware(hardware, key), key)));
+                            .anyMatch(key -> DescriptionValues.parseFlag(vmwareSetting(hardware, key), key)));
         }
     }
 
     /** Returns whether oVirt or XenCenter marks a disk as the one to boot from. */
-    static boolean isBootDisk(Node disk) {
+    static boolean isBootDisk(ConfigNode disk) {
         return Stream.of("boot", "isBootable")
-                .anyMatch(key -> Values.flag(disk.attribute(key), key));
+                .anyMatch(key -> DescriptionValues.parseFlag(disk.attribute(key), key));
     }
 
     /** Translates oVirt's numbers. The other exporters write names. */

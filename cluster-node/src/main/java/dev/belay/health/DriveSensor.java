@@ -16,16 +16,16 @@ import java.util.function.Function;
 /**
  * What drives say of themselves (SMART), by {@code smartctl} where that is installed.
  *
- * @param run runs a command in bounded time, and returns what it printed
+ * @param commandRunner runs a command in bounded time, and returns what it printed
  */
-public record DriveSensor(Function<List<String>, String> run) implements Sensor {
+public record DriveSensor(Function<List<String>, String> commandRunner) implements Sensor {
     private static final ObjectMapper JSON = Mappers.PLAIN;
 
     /** The numbers of the attributes Current_Pending_Sector and Offline_Uncorrectable. */
-    private static final List<Integer> UNREADABLE = List.of(197, 198);
+    private static final List<Integer> UNREADABLE_SECTOR_ATTRIBUTES = List.of(197, 198);
 
     /** The bit of an NVMe drive's warnings that only says how warm it is: the limits tell that. */
-    private static final int WARM = 2;
+    private static final int NVME_TEMPERATURE_WARNING = 2;
 
     @Override
     public String name() {
@@ -33,67 +33,67 @@ public record DriveSensor(Function<List<String>, String> run) implements Sensor 
     }
 
     @Override
-    public Duration pause() {
+    public Duration pollInterval() {
         return Duration.ofMinutes(10);
     }
 
     @Override
-    public List<Component> look() {
-        var found = json("--scan");
-        if (!found.path("smartctl").isObject()) {
-            return List.of(unknown("", "smartctl is not installed or not working"));
+    public List<Component> poll() {
+        var scan = runSmartctl("--scan");
+        if (!scan.path("smartctl").isObject()) {
+            return List.of(unknownComponent("", "smartctl is not installed or not working"));
         }
-        var drives = found.path("devices").valueStream().map(this::look).toList();
-        return drives.isEmpty() ? List.of(unknown("", "no drive reports SMART data")) : drives;
+        var drives = scan.path("devices").valueStream().map(this::checkDrive).toList();
+        return drives.isEmpty() ? List.of(unknownComponent("", "no drive reports SMART data")) : drives;
     }
 
-    private Component look(JsonNode drive) {
+    private Component checkDrive(JsonNode drive) {
         var name = drive.path("name").asText();
-        var type = drive.path("type").asText();
+        var scannedType = drive.path("type").asText();
         // A scan opens no drive, and calls those with SATA that, too: smartctl finds out which it
         // is.
-        var device = type.equals("scsi") ? "auto" : type;
-        return read(name, json("--health", "--attributes", "--device=" + device, "--", name));
+        var deviceType = scannedType.equals("scsi") ? "auto" : scannedType;
+        return parse(name, runSmartctl("--health", "--attributes", "--device=" + deviceType, "--", name));
     }
 
-    static Component read(String name, JsonNode told) {
-        var passed = told.path("smart_status").path("passed");
+    static Component parse(String name, JsonNode report) {
+        var passed = report.path("smart_status").path("passed");
         if (!passed.isBoolean()) {
-            return unknown(name, "SMART status is unavailable");
+            return unknownComponent(name, "SMART status is unavailable");
         }
         int warnings =
-                told.path("nvme_smart_health_information_log").path("critical_warning").asInt();
-        if (!passed.asBoolean() && warnings != WARM) {
+                report.path("nvme_smart_health_information_log").path("critical_warning").asInt();
+        if (!passed.asBoolean() && warnings != NVME_TEMPERATURE_WARNING) {
             return new Component(
                     Kind.DRIVE, name, Health.FAILED, "SMART reports that the drive is failing");
         }
-        long unreadable =
-                told.path("ata_smart_attributes")
+        long unreadableSectors =
+                report.path("ata_smart_attributes")
                         .path("table")
                         .valueStream()
-                        .filter(row -> UNREADABLE.contains(row.path("id").asInt()))
+                        .filter(row -> UNREADABLE_SECTOR_ATTRIBUTES.contains(row.path("id").asInt()))
                         .mapToLong(row -> row.path("raw").path("value").asLong())
                         .max()
                         .orElse(0);
-        return unreadable > 0
+        return unreadableSectors > 0
                 ? new Component(
-                        Kind.DRIVE, name, Health.DEGRADED, "unreadable sectors: " + unreadable)
+                        Kind.DRIVE, name, Health.DEGRADED, "unreadable sectors: " + unreadableSectors)
                 : new Component(Kind.DRIVE, name, Health.HEALTHY, "");
     }
 
-    private static Component unknown(String name, String why) {
-        return new Component(Kind.DRIVE, name, Health.UNKNOWN, why);
+    private static Component unknownComponent(String name, String reason) {
+        return new Component(Kind.DRIVE, name, Health.UNKNOWN, reason);
     }
 
     /**
      * Runs smartctl. What it prints counts, whatever its exit status: that has a bit for each thing
      * found.
      */
-    private JsonNode json(String... options) {
+    private JsonNode runSmartctl(String... options) {
         var command = new java.util.ArrayList<>(List.of("smartctl", "--json"));
         command.addAll(List.of(options));
         try {
-            return JSON.readTree(run.apply(command));
+            return JSON.readTree(commandRunner.apply(command));
         } catch (JsonProcessingException e) {
             return MissingNode.getInstance();
         }

@@ -13,20 +13,20 @@ import java.util.Optional;
  * empty.
  */
 final class KernelFiles {
-    private static final int MOST = 4096;
+    private static final int MAX_BYTES = 4096;
 
     private KernelFiles() {}
 
-    static Optional<String> text(Path file) {
+    static Optional<String> readText(Path file) {
         try (var in = Files.newInputStream(file)) {
-            return Optional.of(new String(in.readNBytes(MOST), StandardCharsets.UTF_8).strip());
+            return Optional.of(new String(in.readNBytes(MAX_BYTES), StandardCharsets.UTF_8).strip());
         } catch (IOException e) {
             return Optional.empty();
         }
     }
 
-    static Optional<Long> number(Path file) {
-        return text(file)
+    static Optional<Long> readLong(Path file) {
+        return readText(file)
                 .flatMap(text -> {
                     try {
                         return Optional.of(Long.parseLong(text));
@@ -37,11 +37,11 @@ final class KernelFiles {
     }
 
     /** The files in a folder, in the order of their names; none when the folder is not there. */
-    static List<Path> in(Path folder) {
-        if (!Files.isDirectory(folder)) {
+    static List<Path> list(Path directory) {
+        if (!Files.isDirectory(directory)) {
             return List.of();
         }
-        try (var files = Files.list(folder)) {
+        try (var files = Files.list(directory)) {
             return files.sorted().toList();
         } catch (IOException | UncheckedIOException e) {
             return List.of();

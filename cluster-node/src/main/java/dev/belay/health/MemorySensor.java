@@ -17,16 +17,16 @@ import java.util.Map;
  * many in a day announce one that cannot be.
  */
 public final class MemorySensor implements Sensor {
-    static final int LOOKS_A_DAY = 24 * 60;
-    static final int USUAL = 10;
+    static final int POLLS_PER_DAY = 24 * 60;
+    static final int MAX_CORRECTED_ERRORS_PER_DAY = 10;
 
-    private final Path controllers;
+    private final Path controllersDir;
 
     /** Corrected errors by controller, at each look of the last day. */
-    private final Map<String, Deque<Long>> counted = new HashMap<>();
+    private final Map<String, Deque<Long>> countHistory = new HashMap<>();
 
     public MemorySensor(Path root) {
-        this.controllers = root.resolve("sys/devices/system/edac/mc");
+        this.controllersDir = root.resolve("sys/devices/system/edac/mc");
     }
 
     @Override
@@ -35,60 +35,60 @@ public final class MemorySensor implements Sensor {
     }
 
     @Override
-    public Duration pause() {
-        return Duration.ofDays(1).dividedBy(LOOKS_A_DAY);
+    public Duration pollInterval() {
+        return Duration.ofDays(1).dividedBy(POLLS_PER_DAY);
     }
 
     @Override
-    public List<Component> look() {
-        var seen =
-                KernelFiles.in(controllers).stream()
-                        .filter(folder -> KernelFiles.name(folder).matches("mc[0-9]+"))
-                        .map(this::look)
+    public List<Component> poll() {
+        var components =
+                KernelFiles.list(controllersDir).stream()
+                        .filter(directory -> KernelFiles.name(directory).matches("mc[0-9]+"))
+                        .map(this::checkController)
                         .toList();
-        return seen.isEmpty()
+        return components.isEmpty()
                 ? List.of(
                         new Component(
                                 Kind.MEMORY,
                                 "",
                                 Health.UNKNOWN,
                                 "the kernel provides no memory error counters (EDAC)"))
-                : seen;
+                : components;
     }
 
-    private Component look(Path controller) {
+    private Component checkController(Path controller) {
         var name = KernelFiles.name(controller);
-        var corrected = KernelFiles.number(controller.resolve("ce_count"));
-        var lost = KernelFiles.number(controller.resolve("ue_count"));
-        if (corrected.isEmpty() || lost.isEmpty()) {
+        var corrected = KernelFiles.readLong(controller.resolve("ce_count"));
+        var uncorrectable = KernelFiles.readLong(controller.resolve("ue_count"));
+        if (corrected.isEmpty() || uncorrectable.isEmpty()) {
             return new Component(
                     Kind.MEMORY, name, Health.UNKNOWN, "the error counters cannot be read (EDAC)");
         }
-        if (lost.get() > 0) {
+        if (uncorrectable.get() > 0) {
             return new Component(
                     Kind.MEMORY,
                     name,
                     Health.FAILED,
-                    "uncorrectable errors since boot: " + lost.get());
+                    "uncorrectable errors since boot: " + uncorrectable.get());
         }
-        long today = today(name, corrected.get());
-        return today > USUAL
+        long errorsInLastDay = updateDailyCount(name, corrected.get());
+        return errorsInLastDay > MAX_CORRECTED_ERRORS_PER_DAY
                 ? new Component(
                         Kind.MEMORY,
                         name,
                         Health.DEGRADED,
-                        "corrected errors in the last 24 hours: " + today)
+                        "corrected errors in the last 24 hours: " + errorsInLastDay)
                 : new Component(Kind.MEMORY, name, Health.HEALTHY, "");
     }
 
-    private long today(String name, long count) {
-        var counts = counted.computeIfAbsent(name, _ -> new ArrayDeque<>());
+    private long updateDailyCount(String name, long count) {
+        var counts = countHistory.computeIfAbsent(name, _ -> new ArrayDeque<>());
         if (!counts.isEmpty() && counts.getLast() > count) {
             // Somebody has set the counter back.
             counts.clear();
         }
         counts.addLast(count);
-        if (counts.size() > LOOKS_A_DAY) {
+        if (counts.size() > POLLS_PER_DAY) {
             counts.removeFirst();
         }
         return count - counts.getFirst();

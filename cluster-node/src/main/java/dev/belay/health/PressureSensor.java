@@ -16,16 +16,16 @@ import java.util.regex.Pattern;
  * (PSI). That some work waits for a processor is usual on a busy server.
  */
 public final class PressureSensor implements Sensor {
-    private static final Pattern FULL =
+    private static final Pattern ALL_TASKS_STALLED_LINE =
             Pattern.compile("^full .*\\bavg300=([0-9]{1,3}\\.[0-9]{1,2})\\b");
 
     /** From this percentage of the time on a server is called sick; less is usual on a busy one. */
-    private static final double EXTREME = 80;
+    private static final double DEGRADED_STALL_PERCENT = 80;
 
-    private final Path folder;
+    private final Path directory;
 
     public PressureSensor(Path root) {
-        this.folder = root.resolve("proc/pressure");
+        this.directory = root.resolve("proc/pressure");
     }
 
     @Override
@@ -34,39 +34,39 @@ public final class PressureSensor implements Sensor {
     }
 
     @Override
-    public Duration pause() {
+    public Duration pollInterval() {
         return Duration.ofSeconds(10);
     }
 
     @Override
-    public List<Component> look() {
-        return List.of(look("io"), look("memory"));
+    public List<Component> poll() {
+        return List.of(checkResource("io"), checkResource("memory"));
     }
 
-    private Component look(String what) {
-        var share = KernelFiles.text(folder.resolve(what)).flatMap(PressureSensor::share);
-        if (share.isEmpty()) {
+    private Component checkResource(String resource) {
+        var stallPercent = KernelFiles.readText(directory.resolve(resource)).flatMap(PressureSensor::parseStallPercent);
+        if (stallPercent.isEmpty()) {
             return new Component(
                     Kind.PRESSURE,
-                    what,
+                    resource,
                     Health.UNKNOWN,
                     "the kernel provides no pressure stall information (PSI)");
         }
-        return share.get() >= EXTREME
+        return stallPercent.get() >= DEGRADED_STALL_PERCENT
                 ? new Component(
                         Kind.PRESSURE,
-                        what,
+                        resource,
                         Health.DEGRADED,
                         "all tasks were stalled for %.0f%% of the last five minutes"
-                                .formatted(share.get()))
-                : new Component(Kind.PRESSURE, what, Health.HEALTHY, "");
+                                .formatted(stallPercent.get()))
+                : new Component(Kind.PRESSURE, resource, Health.HEALTHY, "");
     }
 
-    private static Optional<Double> share(String text) {
+    private static Optional<Double> parseStallPercent(String text) {
         return text.lines()
-                .map(FULL::matcher)
+                .map(ALL_TASKS_STALLED_LINE::matcher)
                 .filter(Matcher::find)
-                .map(found -> Double.parseDouble(found.group(1)))
+                .map(match -> Double.parseDouble(match.group(1)))
                 .findFirst();
     }
 }

@@ -17,28 +17,28 @@ import java.util.Set;
  * of a board are often connected to nothing, and then read anything.
  */
 public final class TemperatureSensor implements Sensor {
-    private static final Set<String> CHIPS =
+    private static final Set<String> SUPPORTED_CHIPS =
             Set.of("coretemp", "k10temp", "zenpower", "jc42", "spd5118", "nvme", "drivetemp");
 
     /**
      * To processors and memory, the maximum is where all cooling should be on: many are as hot as
      * that whenever they work. So only what is critical to them counts.
      */
-    private static final Set<String> COOLED_AT_MAXIMUM =
+    private static final Set<String> CRITICAL_ONLY_CHIPS =
             Set.of("coretemp", "k10temp", "zenpower", "jc42", "spd5118");
 
     /**
      * Lower limits, in thousandths of a degree, are not believed: makers write any number where
      * they have none.
      */
-    private static final long LEAST_LIMIT = 40_000;
+    private static final long MIN_LIMIT_MILLIDEGREES = 40_000;
 
-    private static final long HIGHEST_LIMIT = 150_000;
+    private static final long MAX_LIMIT_MILLIDEGREES = 150_000;
 
-    private final Path chips;
+    private final Path hwmonDir;
 
     public TemperatureSensor(Path root) {
-        this.chips = root.resolve("sys/class/hwmon");
+        this.hwmonDir = root.resolve("sys/class/hwmon");
     }
 
     @Override
@@ -47,35 +47,35 @@ public final class TemperatureSensor implements Sensor {
     }
 
     @Override
-    public Duration pause() {
+    public Duration pollInterval() {
         return Duration.ofSeconds(10);
     }
 
     @Override
-    public List<Component> look() {
-        var seen =
-                KernelFiles.in(chips).stream()
+    public List<Component> poll() {
+        var components =
+                KernelFiles.list(hwmonDir).stream()
                         .filter(chip ->
-                                KernelFiles.text(chip.resolve("name"))
-                                        .filter(CHIPS::contains)
+                                KernelFiles.readText(chip.resolve("name"))
+                                        .filter(SUPPORTED_CHIPS::contains)
                                         .isPresent())
-                        .map(TemperatureSensor::look)
+                        .map(TemperatureSensor::checkChip)
                         .toList();
-        return seen.isEmpty()
+        return components.isEmpty()
                 ? List.of(
                         new Component(
                                 Kind.TEMPERATURE,
                                 "",
                                 Health.UNKNOWN,
                                 "the kernel provides no temperature readings (hwmon)"))
-                : seen;
+                : components;
     }
 
-    private static Component look(Path chip) {
-        var name = name(chip);
-        return KernelFiles.in(chip).stream()
-                .filter(file -> KernelFiles.name(file).matches("temp[0-9]+_input"))
-                .flatMap(input -> look(chip, name, input).stream())
+    private static Component checkChip(Path chip) {
+        var name = stableName(chip);
+        return KernelFiles.list(chip).stream()
+                .filter(fileName -> KernelFiles.name(fileName).matches("temp[0-9]+_input"))
+                .flatMap(input -> checkInput(chip, name, input).stream())
                 .max(Comparator.comparing(Component::health))
                 .orElseGet(() ->
                         new Component(
@@ -85,53 +85,53 @@ public final class TemperatureSensor implements Sensor {
                                 "the sensor reports no temperature or no limit"));
     }
 
-    private static Optional<Component> look(Path chip, String name, Path input) {
-        var file = KernelFiles.name(input);
-        var prefix = file.substring(0, file.indexOf('_') + 1);
-        var critical = limit(chip.resolve(prefix + "crit"));
-        var highest =
-                KernelFiles.text(chip.resolve("name"))
-                                .filter(COOLED_AT_MAXIMUM::contains)
+    private static Optional<Component> checkInput(Path chip, String name, Path input) {
+        var fileName = KernelFiles.name(input);
+        var prefix = fileName.substring(0, fileName.indexOf('_') + 1);
+        var critical = readLimit(chip.resolve(prefix + "crit"));
+        var maximum =
+                KernelFiles.readText(chip.resolve("name"))
+                                .filter(CRITICAL_ONLY_CHIPS::contains)
                                 .isPresent()
                         ? Optional.<Long>empty()
-                        : limit(chip.resolve(prefix + "max"));
-        if (critical.isEmpty() && highest.isEmpty()) {
+                        : readLimit(chip.resolve(prefix + "max"));
+        if (critical.isEmpty() && maximum.isEmpty()) {
             return Optional.empty();
         }
-        return KernelFiles.number(input)
-                .map(now -> {
-                    if (critical.filter(limit -> now >= limit).isPresent()) {
-                        return hot(name, Health.FAILED, now, critical.get(), "critical");
+        return KernelFiles.readLong(input)
+                .map(temperature -> {
+                    if (critical.filter(limit -> temperature >= limit).isPresent()) {
+                        return overheatedComponent(name, Health.FAILED, temperature, critical.get(), "critical");
                     }
-                    return highest.filter(limit -> now > limit).isPresent()
-                            ? hot(name, Health.DEGRADED, now, highest.get(), "the maximum")
+                    return maximum.filter(limit -> temperature > limit).isPresent()
+                            ? overheatedComponent(name, Health.DEGRADED, temperature, maximum.get(), "the maximum")
                             : new Component(Kind.TEMPERATURE, name, Health.HEALTHY, "");
                 });
     }
 
-    private static Component hot(String name, Health health, long now, long limit, String what) {
+    private static Component overheatedComponent(String name, Health health, long temperature, long limit, String limitName) {
         return new Component(
                 Kind.TEMPERATURE,
                 name,
                 health,
-                "the temperature is %d °C (%d °C is %s)".formatted(now / 1000, limit / 1000, what));
+                "the temperature is %d °C (%d °C is %s)".formatted(temperature / 1000, limit / 1000, limitName));
     }
 
-    private static Optional<Long> limit(Path file) {
-        return KernelFiles.number(file)
-                .filter(limit -> limit >= LEAST_LIMIT && limit <= HIGHEST_LIMIT);
+    private static Optional<Long> readLimit(Path file) {
+        return KernelFiles.readLong(file)
+                .filter(limit -> limit >= MIN_LIMIT_MILLIDEGREES && limit <= MAX_LIMIT_MILLIDEGREES);
     }
 
     /**
      * A name that lasts: the kernel numbers chips anew at each boot, but not what they belong to.
      */
-    private static String name(Path chip) {
-        var kind = KernelFiles.text(chip.resolve("name")).orElse("");
+    private static String stableName(Path chip) {
+        var chipType = KernelFiles.readText(chip.resolve("name")).orElse("");
         try {
             var device = KernelFiles.name(chip.resolve("device").toRealPath());
-            return device.startsWith(kind) ? device : kind + " " + device;
+            return device.startsWith(chipType) ? device : chipType + " " + device;
         } catch (IOException e) {
-            return kind + " " + KernelFiles.name(chip);
+            return chipType + " " + KernelFiles.name(chip);
         }
     }
 }

@@ -11,16 +11,16 @@ public record ApiContext(
         ClusterReader reader,
         EntityRequests entities,
         ServerQueries servers,
-        Limits limits,
+        ApiLimits limits,
         Endpoint endpoint,
-        Tasks tasks) {
-    public Carrier carrier() {
-        return new Carrier(limits.patience());
+        TaskRegistry tasks) {
+    public ReplyAwaiter replyAwaiter() {
+        return new ReplyAwaiter(limits.requestTimeout());
     }
 
     /** Answers with what this node knows, and says whether that may be out of date. */
-    public HttpResponse show(Object value) {
-        return Answers.json(200, value, Answers.current(reader.isCurrent()));
+    public HttpResponse respondWith(Object value) {
+        return Responses.json(200, value, Responses.currentHeader(reader.isCurrent()));
     }
 
     public <S> S state(Singleton<?, ?, S> singleton) {

@@ -11,19 +11,19 @@ import org.jspecify.annotations.Nullable;
  * expires. This is not a lock: it gives no mutual exclusion.
  */
 final class CarrierThreadPermit {
-    private static final long CHECK_MILLIS = 20;
+    private static final long OWNER_CHECK_INTERVAL_MILLIS = 20;
 
     private final Semaphore permit = new Semaphore(1, true);
     private final AtomicReference<@Nullable Thread> owner = new AtomicReference<>();
 
     void acquire() {
         try {
-            while (!permit.tryAcquire(CHECK_MILLIS, TimeUnit.MILLISECONDS)) {
+            while (!permit.tryAcquire(OWNER_CHECK_INTERVAL_MILLIS, TimeUnit.MILLISECONDS)) {
                 // An owner that waits for a lock uses no carrier, and must not stall the whole API.
-                var other = owner.get();
-                if (other != null
-                        && other.getState() != Thread.State.RUNNABLE
-                        && owner.compareAndSet(other, Thread.currentThread())) {
+                var currentOwner = owner.get();
+                if (currentOwner != null
+                        && currentOwner.getState() != Thread.State.RUNNABLE
+                        && owner.compareAndSet(currentOwner, Thread.currentThread())) {
                     return;
                 }
             }

@@ -34,15 +34,15 @@ import org.apache.pekko.util.ByteString;
  * time whether a file has changed, by what is in it: the times of files in our jars never change.
  */
 final class ConsoleFiles extends AllDirectives {
-    private static final String FOLDER = "/dev/belay/console/";
-    private static final String FIRST = "index.html";
-    private static final String LIBRARY = "lit-html.js";
-    private static final String VIEWER = "/dev/belay/novnc/package/";
-    private static final String TERMINAL = "/dev/belay/xterm/package/";
+    private static final String CONSOLE_DIRECTORY = "/dev/belay/console/";
+    private static final String INDEX_FILE = "index.html";
+    private static final String LIT_HTML_FILE = "lit-html.js";
+    private static final String NOVNC_DIRECTORY = "/dev/belay/novnc/package/";
+    private static final String XTERM_DIRECTORY = "/dev/belay/xterm/package/";
 
-    static final List<String> OWN =
+    static final List<String> APP_FILES =
             List.of(
-                    FIRST,
+                    INDEX_FILE,
                     "style.css",
                     "icon.svg",
                     "accounts.js",
@@ -77,7 +77,7 @@ final class ConsoleFiles extends AllDirectives {
                     "words.js");
 
     /** Nothing from elsewhere, no script in the page itself, and in no other site's frame. */
-    private static final List<HttpHeader> ALWAYS =
+    private static final List<HttpHeader> COMMON_HEADERS =
             List.of(
                     RawHeader.create("Cache-Control", "no-cache"),
                     RawHeader.create(
@@ -87,13 +87,13 @@ final class ConsoleFiles extends AllDirectives {
 
     private final Map<String, StoredFile> files = new HashMap<>();
 
-    private record StoredFile(ContentType type, ByteString bytes, String tag) {
+    private record StoredFile(ContentType type, ByteString bytes, String etag) {
         private static StoredFile read(String name, String resource) {
             try (var in = ConsoleFiles.class.getResourceAsStream(resource)) {
                 var bytes = Objects.requireNonNull(in, resource).readAllBytes();
-                var hash = Sha256.digest().digest(bytes);
+                var hash = Sha256.newDigest().digest(bytes);
                 return new StoredFile(
-                        type(name),
+                        contentTypeOf(name),
                         ByteString.fromArray(bytes),
                         "\"" + HexFormat.of().formatHex(hash, 0, 16) + "\"");
             } catch (IOException e) {
@@ -101,7 +101,7 @@ final class ConsoleFiles extends AllDirectives {
             }
         }
 
-        private static ContentType type(String name) {
+        private static ContentType contentTypeOf(String name) {
             return switch (name.substring(name.lastIndexOf('.'))) {
                 case ".html" -> ContentTypes.TEXT_HTML_UTF8;
                 case ".css" -> MediaTypes.TEXT_CSS.toContentType(HttpCharsets.UTF_8);
@@ -114,48 +114,48 @@ final class ConsoleFiles extends AllDirectives {
     }
 
     ConsoleFiles() {
-        OWN.forEach(name -> files.put(name, StoredFile.read(name, FOLDER + name)));
+        APP_FILES.forEach(name -> files.put(name, StoredFile.read(name, CONSOLE_DIRECTORY + name)));
         files.put(
-                LIBRARY,
+                LIT_HTML_FILE,
                 StoredFile.read(
-                        LIBRARY,
+                        LIT_HTML_FILE,
                         "/META-INF/resources/_static/lit-html/%s/%s"
-                                .formatted(version("org.mvnpm/lit-html"), LIBRARY)));
+                                .formatted(libraryVersion("org.mvnpm/lit-html"), LIT_HTML_FILE)));
         for (var name : List.of("uPlot.esm.js", "uPlot.min.css")) {
             files.put(
                     name,
                     StoredFile.read(
                             name,
                             "/META-INF/resources/webjars/uplot/%s/dist/%s"
-                                    .formatted(version("org.webjars.npm/uplot"), name)));
+                                    .formatted(libraryVersion("org.webjars.npm/uplot"), name)));
         }
-        viewer();
-        terminal();
+        loadNoVnc();
+        loadXterm();
     }
 
     /** Reads the terminal for guests' serial consoles. */
-    private void terminal() {
+    private void loadXterm() {
         for (var name : List.of("lib/xterm.mjs", "css/xterm.css")) {
-            files.put("xterm/" + name, StoredFile.read(name, TERMINAL + name));
+            files.put("xterm/" + name, StoredFile.read(name, XTERM_DIRECTORY + name));
         }
     }
 
     /** Reads the viewer of guests' screens. */
-    private void viewer() {
-        var first =
+    private void loadNoVnc() {
+        var entryPoint =
                 Objects.requireNonNull(
-                        ConsoleFiles.class.getResource(VIEWER + "core/rfb.js"), VIEWER);
+                        ConsoleFiles.class.getResource(NOVNC_DIRECTORY + "core/rfb.js"), NOVNC_DIRECTORY);
         try {
-            var connection = first.openConnection();
-            if (connection instanceof JarURLConnection packed) {
-                packed.setUseCaches(false);
-                try (var jar = packed.getJarFile()) {
-                    jar.stream().map(entry -> "/" + entry.getName()).forEach(this::viewer);
+            var connection = entryPoint.openConnection();
+            if (connection instanceof JarURLConnection jarConnection) {
+                jarConnection.setUseCaches(false);
+                try (var jar = jarConnection.getJarFile()) {
+                    jar.stream().map(entry -> "/" + entry.getName()).forEach(this::loadNoVncFile);
                 }
             } else {
-                var folder = Path.of(first.toURI()).resolve("../..").normalize();
-                try (var found = Files.walk(folder)) {
-                    found.map(file -> VIEWER + folder.relativize(file)).forEach(this::viewer);
+                var directory = Path.of(entryPoint.toURI()).resolve("../..").normalize();
+                try (var paths = Files.walk(directory)) {
+                    paths.map(file -> NOVNC_DIRECTORY + directory.relativize(file)).forEach(this::loadNoVncFile);
                 }
             }
         } catch (IOException e) {
@@ -165,21 +165,21 @@ final class ConsoleFiles extends AllDirectives {
         }
     }
 
-    private void viewer(String resource) {
-        if (resource.startsWith(VIEWER) && resource.endsWith(".js")) {
+    private void loadNoVncFile(String resource) {
+        if (resource.startsWith(NOVNC_DIRECTORY) && resource.endsWith(".js")) {
             files.put(
-                    "novnc/" + resource.substring(VIEWER.length()),
+                    "novnc/" + resource.substring(NOVNC_DIRECTORY.length()),
                     StoredFile.read(resource, resource));
         }
     }
 
     /** A library's path has its version, which only the parent POM names. */
-    private static String version(String artifact) {
-        var about = "/META-INF/maven/" + artifact + "/pom.properties";
-        try (var in = ConsoleFiles.class.getResourceAsStream(about)) {
+    private static String libraryVersion(String artifact) {
+        var pomProperties = "/META-INF/maven/" + artifact + "/pom.properties";
+        try (var in = ConsoleFiles.class.getResourceAsStream(pomProperties)) {
             var properties = new Properties();
-            properties.load(Objects.requireNonNull(in, about));
-            return Objects.requireNonNull(properties.getProperty("version"), about);
+            properties.load(Objects.requireNonNull(in, pomProperties));
+            return Objects.requireNonNull(properties.getProperty("version"), pomProperties);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -187,33 +187,33 @@ final class ConsoleFiles extends AllDirectives {
 
     Route route() {
         return concat(
-                pathSingleSlash(() -> file(FIRST)),
+                pathSingleSlash(() -> serveFile(INDEX_FILE)),
                 pathPrefix(
                         "console",
                         () ->
                                 path(
                                         PathMatchers.remaining(),
                                         name ->
-                                                files.containsKey(name) && !name.equals(FIRST)
-                                                        ? file(name)
+                                                files.containsKey(name) && !name.equals(INDEX_FILE)
+                                                        ? serveFile(name)
                                                         : reject())));
     }
 
-    private Route file(String name) {
+    private Route serveFile(String name) {
         var file = Objects.requireNonNull(files.get(name));
-        return get(() -> extractRequest(request -> complete(answer(request, file))));
+        return get(() -> extractRequest(request -> complete(respond(request, file))));
     }
 
-    private static HttpResponse answer(HttpRequest request, StoredFile file) {
-        boolean isKnown =
+    private static HttpResponse respond(HttpRequest request, StoredFile file) {
+        boolean isCached =
                 request.getHeader("If-None-Match")
-                        .filter(tags -> tags.value().contains(file.tag()))
+                        .filter(header -> header.value().contains(file.etag()))
                         .isPresent();
         var response =
-                isKnown
+                isCached
                         ? HttpResponse.create().withStatus(304)
                         : HttpResponse.create()
                                 .withEntity(HttpEntities.create(file.type(), file.bytes()));
-        return response.addHeaders(ALWAYS).addHeader(RawHeader.create("ETag", file.tag()));
+        return response.addHeaders(COMMON_HEADERS).addHeader(RawHeader.create("ETag", file.etag()));
     }
 }

@@ -1,6 +1,6 @@
 package dev.belay.http;
 
-import dev.belay.input.Addresses;
+import dev.belay.input.NicAddresses;
 import dev.belay.tls.Fingerprint;
 import dev.belay.tls.SelfSignedCertificate;
 import java.net.InetAddress;
@@ -13,56 +13,56 @@ import javax.net.ssl.SSLContext;
  * @param address what to listen on; {@code 0.0.0.0} for all
  * @param port 0 for any free one
  * @param tls empty: it speaks HTTP, otherwise HTTPS only
- * @param outer where people on other machines log in, if that is elsewhere
- * @param joinPort the fingerprint of the certificate at the port where machines join, if there is
+ * @param remoteAccess where people on other machines log in, if that is elsewhere
+ * @param joinPortFingerprint the fingerprint of the certificate at the port where machines join, if there is
  *     one
  */
 public record Endpoint(
         String address,
         int port,
-        Gate gate,
+        SharedTokenAuth sharedToken,
         Optional<SSLContext> tls,
-        Optional<Outer> outer,
-        Optional<Fingerprint> joinPort) {
+        Optional<RemoteAccess> remoteAccess,
+        Optional<Fingerprint> joinPortFingerprint) {
     /**
      * The same port of the address by which other machines reach this node.
      *
      * @param certificate which the node has made itself
      */
-    public record Outer(String address, SelfSignedCertificate certificate) {}
+    public record RemoteAccess(String address, SelfSignedCertificate certificate) {}
 
-    public Endpoint(String address, int port, Gate gate, Optional<SSLContext> tls) {
-        this(address, port, gate, tls, Optional.empty(), Optional.empty());
+    public Endpoint(String address, int port, SharedTokenAuth sharedToken, Optional<SSLContext> tls) {
+        this(address, port, sharedToken, tls, Optional.empty(), Optional.empty());
     }
 
-    public Endpoint with(Outer next) {
-        return new Endpoint(address, port, gate, tls, Optional.of(next), joinPort);
+    public Endpoint withRemoteAccess(RemoteAccess remote) {
+        return new Endpoint(address, port, sharedToken, tls, Optional.of(remote), joinPortFingerprint);
     }
 
-    public Endpoint withJoinPort(Fingerprint certificate) {
-        return new Endpoint(address, port, gate, tls, outer, Optional.of(certificate));
+    public Endpoint withJoinPortFingerprint(Fingerprint fingerprint) {
+        return new Endpoint(address, port, sharedToken, tls, remoteAccess, Optional.of(fingerprint));
     }
 
     /** The endpoint for other machines. */
-    public Optional<Endpoint> outside() {
-        return outer.map(it ->
+    public Optional<Endpoint> remoteEndpoint() {
+        return remoteAccess.map(remote ->
                 new Endpoint(
-                        it.address(),
+                        remote.address(),
                         port,
-                        gate,
-                        Optional.of(it.certificate().tls()),
-                        outer,
-                        joinPort));
+                        sharedToken,
+                        Optional.of(remote.certificate().sslContext()),
+                        remoteAccess,
+                        joinPortFingerprint));
     }
 
     /** What people have to type to get there; empty: the configuration says it, if anything. */
-    public Optional<String> outsideUrl() {
-        return outer.map(it ->
+    public Optional<String> remoteUrl() {
+        return remoteAccess.map(remote ->
                 "https://%s:%d"
                         .formatted(
-                                it.address().contains(":")
-                                        ? "[" + it.address() + "]"
-                                        : it.address(),
+                                remote.address().contains(":")
+                                        ? "[" + remote.address() + "]"
+                                        : remote.address(),
                                 port));
     }
 
@@ -73,7 +73,7 @@ public record Endpoint(
 
     /** Whether anybody who reaches the API from another machine gets an answer. */
     public boolean isOpenToAll() {
-        return gate.isOpen() && !isLoopback();
+        return sharedToken.isDisabled() && !isLoopback();
     }
 
     /**
@@ -82,7 +82,7 @@ public record Endpoint(
      */
     private boolean isLoopback() {
         return address.equals("localhost")
-                || (Addresses.isIp(address) && InetAddress.ofLiteral(address).isLoopbackAddress());
+                || (NicAddresses.isIpAddress(address) && InetAddress.ofLiteral(address).isLoopbackAddress());
     }
 
     public String scheme() {
@@ -92,7 +92,7 @@ public record Endpoint(
     /** Returns where other machines reach the console; empty if they cannot. */
     public Optional<String> consoleUrl(String nodeHost, boolean allowsRemoteLogin) {
         if (isLoopback()) {
-            return outsideUrl().filter(_ -> allowsRemoteLogin);
+            return remoteUrl().filter(_ -> allowsRemoteLogin);
         }
         var host = address.contains(":") ? "[" + address + "]" : address;
         return Optional.of(

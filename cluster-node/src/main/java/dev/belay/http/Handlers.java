@@ -1,6 +1,6 @@
 package dev.belay.http;
 
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,15 +22,15 @@ public final class Handlers {
     /** Half of the connections that a port accepts. */
     static final int MAX_CONCURRENT = 512;
 
-    private static final long POLL_MILLIS = 20;
+    private static final long POLL_INTERVAL_MILLIS = 20;
     private static final CarrierThreadPermit PERMIT = new CarrierThreadPermit();
-    private static final ScopedValue<Handlers> CURRENT = ScopedValue.newInstance();
-    private static final Handlers BACKGROUND = new Handlers();
+    private static final ScopedValue<Handlers> CURRENT_GROUP = ScopedValue.newInstance();
+    private static final Handlers BACKGROUND_GROUP = new Handlers();
 
     private final Semaphore slots = new Semaphore(MAX_CONCURRENT);
 
     /** Only the head of this queue competes with the other groups. */
-    private final Semaphore queue = new Semaphore(1, true);
+    private final Semaphore permitQueue = new Semaphore(1, true);
 
     /** Starts a handler, or fails at the limit: a queued change could outlive its client. */
     public <T> CompletableFuture<T> submit(Supplier<T> handler) {
@@ -47,18 +47,18 @@ public final class Handlers {
 
     /** Starts blocking work in parallel with the caller. It does not count toward the limit. */
     public static <T> CompletableFuture<T> start(Supplier<T> work) {
-        return CURRENT.orElse(BACKGROUND).spawn(work);
+        return CURRENT_GROUP.orElse(BACKGROUND_GROUP).spawn(work);
     }
 
     /** Starts file I/O on a platform thread, because a hung mount would block a carrier thread. */
-    public static CompletableFuture<Void> offload(String name, Runnable work) {
-        return CompletableFuture.runAsync(work, Thread.ofPlatform().daemon().name(name)::start);
+    public static CompletableFuture<Void> offload(String threadName, Runnable work) {
+        return CompletableFuture.runAsync(work, Thread.ofPlatform().daemon().name(threadName)::start);
     }
 
     /** Returns the result or throws the failure; a checked one stays wrapped. Has no timeout. */
     public static <T> T await(CompletionStage<T> stage) {
         var future = stage.toCompletableFuture();
-        return future.isDone() ? Waiting.reply(future) : idle(() -> Waiting.reply(future));
+        return future.isDone() ? Await.result(future) : withPermitReleased(() -> Await.result(future));
     }
 
     /** Stops waiting after the timeout, and leaves the stage itself running. */
@@ -74,25 +74,25 @@ public final class Handlers {
     }
 
     /** Returns false if the condition does not become true in time. */
-    public static boolean until(Duration timeout, BooleanSupplier condition) {
-        return idle(() -> Waiting.until(timeout, POLL_MILLIS, condition));
+    public static boolean pollUntil(Duration timeout, BooleanSupplier condition) {
+        return withPermitReleased(() -> Await.until(timeout, POLL_INTERVAL_MILLIS, condition));
     }
 
     /** Lets other handlers compute during a call that only waits. */
-    public static <T> T idle(Supplier<T> wait) {
+    public static <T> T withPermitReleased(Supplier<T> blockingCall) {
         PERMIT.release();
         try {
-            return wait.get();
+            return blockingCall.get();
         } finally {
-            if (CURRENT.isBound()) {
-                CURRENT.get().resume();
+            if (CURRENT_GROUP.isBound()) {
+                CURRENT_GROUP.get().acquirePermit();
             }
         }
     }
 
     /** Maps all items in parallel. Waits for all, then throws the first item's failure, if any. */
-    public static <A, B> List<B> map(List<A> items, Function<A, B> work) {
-        return runAll(items, work).stream().map(Waiting::reply).toList();
+    public static <A, B> List<B> mapInParallel(List<A> items, Function<A, B> work) {
+        return runAll(items, work).stream().map(Await::result).toList();
     }
 
     /** Starts the items in order, and returns their outcomes when all have succeeded or failed. */
@@ -114,9 +114,9 @@ public final class Handlers {
     private <T> CompletableFuture<T> spawn(Supplier<T> work) {
         return CompletableFuture.supplyAsync(
                 () -> {
-                    resume();
+                    acquirePermit();
                     try {
-                        return ScopedValue.where(CURRENT, this).call(work::get);
+                        return ScopedValue.where(CURRENT_GROUP, this).call(work::get);
                     } finally {
                         PERMIT.release();
                     }
@@ -124,12 +124,12 @@ public final class Handlers {
                 Thread.ofVirtual().name("handler")::start);
     }
 
-    private void resume() {
-        queue.acquireUninterruptibly();
+    private void acquirePermit() {
+        permitQueue.acquireUninterruptibly();
         try {
             PERMIT.acquire();
         } finally {
-            queue.release();
+            permitQueue.release();
         }
     }
 }

@@ -38,7 +38,7 @@ public final class HttpApi extends AllDirectives {
     }
 
     /** The only operation whose body is not read first. */
-    public static final String UPLOAD = "uploadImage";
+    public static final String UPLOAD_OPERATION_ID = "uploadImage";
 
     private HttpApi() {}
 
@@ -49,11 +49,11 @@ public final class HttpApi extends AllDirectives {
                         Stream.concat(resources.stream(), Stream.of(new OpenApiResource()))
                                 .toList());
         var console = new ConsoleFiles();
-        return api.withBody(() -> api.concat(api.paths(routes, guard), console.route()))
-                .seal(api.rejections(), api.exceptions());
+        return api.withBody(() -> api.concat(api.apiRoutes(routes, guard), console.route()))
+                .seal(api.rejectionHandler(), api.exceptionHandler());
     }
 
-    private Route paths(RouteTable routes, Guard guard) {
+    private Route apiRoutes(RouteTable routes, Guard guard) {
         return pathPrefix(
                 segment("api").slash("v1"),
                 () ->
@@ -62,7 +62,7 @@ public final class HttpApi extends AllDirectives {
                             return guard.guard(
                                     request,
                                     operation,
-                                    admitted -> routes.dispatch(operation, admitted));
+                                    authorizedRequest -> routes.dispatch(operation, authorizedRequest));
                         }));
     }
 
@@ -70,16 +70,16 @@ public final class HttpApi extends AllDirectives {
     private Route withBody(Supplier<Route> inner) {
         return extractMaterializer(materializer ->
                 extractRequest(received -> {
-                    var request = received.addAttribute(Tasks.MATERIALIZER, materializer);
+                    var request = received.addAttribute(TaskRegistry.MATERIALIZER, materializer);
                     // An upload is streamed, and a refused one must not be read to its end.
                     return RouteTable.find(request)
-                                    .filter(operation -> operation.id().equals(UPLOAD))
+                                    .filter(operation -> operation.id().equals(UPLOAD_OPERATION_ID))
                                     .isPresent()
                             ? respondWithHeader(
                                     Connection.create("close"),
                                     () -> mapRequest(_ -> request, inner))
                             : onSuccess(
-                                    caught(() -> Bodies.read(request, materializer)),
+                                    callCatching(() -> BodyReader.read(request, materializer)),
                                     body -> mapRequest(_ -> request.withEntity(body), inner));
                 }));
     }
@@ -88,43 +88,43 @@ public final class HttpApi extends AllDirectives {
      * Starts something. What it throws at once fails the stage, too, so that there is one way for
      * failures.
      */
-    private static <T> CompletionStage<T> caught(Supplier<CompletionStage<T>> start) {
-        return CompletableFuture.completedFuture(start).thenCompose(Supplier::get);
+    private static <T> CompletionStage<T> callCatching(Supplier<CompletionStage<T>> action) {
+        return CompletableFuture.completedFuture(action).thenCompose(Supplier::get);
     }
 
-    static HttpResponse answer(HttpRequest request, Throwable thrown) {
+    static HttpResponse errorResponse(HttpRequest request, Throwable failure) {
         var path = path(request);
-        return Answers.problem(Faults.problem(thrown, request.method().name() + " " + path), path);
+        return Responses.problem(ExceptionMapper.toProblem(failure, request.method().name() + " " + path), path);
     }
 
-    private ExceptionHandler exceptions() {
+    private ExceptionHandler exceptionHandler() {
         return ExceptionHandler.newBuilder()
-                .matchAny(thrown -> extractRequest(request -> complete(answer(request, thrown))))
+                .matchAny(failure -> extractRequest(request -> complete(errorResponse(request, failure))))
                 .build();
     }
 
-    private RejectionHandler rejections() {
+    private RejectionHandler rejectionHandler() {
         return RejectionHandler.newBuilder()
                 .handleNotFound(
-                        problem(
+                        completeWithProblem(
                                 Code.UNKNOWN_PATH,
                                 "Path not found",
                                 "Available paths: %s. The OpenAPI document describes them all. The web console is at /."
                                         .formatted(String.join(", ", RouteTable.fixedPaths()))))
                 .handleAll(
                         MethodRejection.class,
-                        all -> methods(all.stream().map(MethodRejection::supported).toList()))
+                        rejections -> methodNotAllowed(rejections.stream().map(MethodRejection::supported).toList()))
                 .handle(
                         UnacceptedResponseContentTypeRejection.class,
                         _ ->
-                                problem(
+                                completeWithProblem(
                                         Code.NOT_ACCEPTABLE,
                                         "This endpoint returns only text/event-stream",
                                         "Send 'Accept: text/event-stream' or no Accept header."))
                 .handle(
                         Rejection.class,
                         rejection ->
-                                problem(
+                                completeWithProblem(
                                         Code.MALFORMED_REQUEST,
                                         "The request was rejected: "
                                                 + rejection.getClass().getSimpleName(),
@@ -132,11 +132,11 @@ public final class HttpApi extends AllDirectives {
                 .build();
     }
 
-    private Route methods(List<HttpMethod> allowed) {
+    private Route methodNotAllowed(List<HttpMethod> allowed) {
         var names = allowed.stream().map(HttpMethod::name).collect(Collectors.joining(", "));
         return extractRequest(request ->
                 complete(
-                        Answers.problem(
+                        Responses.problem(
                                 new Problem(
                                         Code.METHOD_NOT_ALLOWED,
                                         "This endpoint supports %s, but not %s. Nothing was changed."
@@ -146,9 +146,9 @@ public final class HttpApi extends AllDirectives {
                                 Allow.create(allowed.toArray(HttpMethod[]::new)))));
     }
 
-    private Route problem(Code code, String detail, String hint) {
+    private Route completeWithProblem(Code code, String detail, String hint) {
         return extractRequest(request ->
-                complete(Answers.problem(new Problem(code, detail + ".", hint), path(request))));
+                complete(Responses.problem(new Problem(code, detail + ".", hint), path(request))));
     }
 
     private static String path(HttpRequest request) {

@@ -27,9 +27,9 @@ import org.apache.pekko.stream.javadsl.Sink;
 /** The open port. It closes with its actor system, or by {@link #stop}. */
 public final class HttpServer {
     /** When the port closes, requests that are still being answered may take this long. */
-    private static final Duration LAST_WORDS = Duration.ofSeconds(2);
+    private static final Duration SHUTDOWN_GRACE_PERIOD = Duration.ofSeconds(2);
 
-    private static final Path PROC = Path.of("/proc/self");
+    private static final Path PROC_SELF = Path.of("/proc/self");
 
     private final ServerBinding binding;
     private final String scheme;
@@ -46,7 +46,7 @@ public final class HttpServer {
                         .newServerAt(endpoint.address(), endpoint.port())
                         .withSettings(settings(system));
         var materializer = SystemMaterializer.get(system).materializer();
-        var answers = api.function(system);
+        var handler = api.function(system);
         return endpoint.tls()
                 .map(tls ->
                         server.enableHttps(
@@ -55,22 +55,22 @@ public final class HttpServer {
                 .connectionSource()
                 .mapAsyncUnordered(
                         settings(system).getMaxConnections(),
-                        connection -> serve(connection, answers, materializer))
+                        connection -> serve(connection, handler, materializer))
                 .to(Sink.ignore())
                 .run(materializer)
                 .thenApply(binding ->
                         new HttpServer(
-                                binding.addToCoordinatedShutdown(LAST_WORDS, system),
+                                binding.addToCoordinatedShutdown(SHUTDOWN_GRACE_PERIOD, system),
                                 endpoint.scheme()))
-                .exceptionallyCompose(thrown ->
+                .exceptionallyCompose(failure ->
                         CompletableFuture.failedFuture(
                                 new IllegalStateException(
                                         "The API cannot listen on %s port %d: %s"
                                                 .formatted(
                                                         endpoint.address(),
                                                         endpoint.port(),
-                                                        Faults.told(thrown)),
-                                        thrown)));
+                                                        ExceptionMapper.summarize(failure)),
+                                        failure)));
     }
 
     /**
@@ -79,20 +79,20 @@ public final class HttpServer {
      */
     private static CompletionStage<Done> serve(
             IncomingConnection connection,
-            Function<HttpRequest, CompletionStage<HttpResponse>> answers,
+            Function<HttpRequest, CompletionStage<HttpResponse>> handler,
             Materializer materializer) {
-        var peer = new Peer(connection.remoteAddress(), connection.localAddress(), PROC);
+        var peer = new SocketPeer(connection.remoteAddress(), connection.localAddress(), PROC_SELF);
         return connection
                 .flow()
                 .joinMat(
                         Flow.of(HttpRequest.class)
-                                .watchTermination((_, end) -> end)
+                                .watchTermination((_, termination) -> termination)
                                 .mapAsync(
                                         1,
                                         request ->
-                                                answers.apply(
-                                                        request.addAttribute(Peer.KEY, peer))),
-                        (_, end) -> end)
+                                                handler.apply(
+                                                        request.addAttribute(SocketPeer.KEY, peer))),
+                        (_, termination) -> termination)
                 .run(materializer)
                 // One that broke off is over, too.
                 .exceptionally(_ -> Done.done());
@@ -107,7 +107,7 @@ public final class HttpServer {
     }
 
     public CompletionStage<Void> stop() {
-        return binding.terminate(LAST_WORDS).thenAccept(_ -> {});
+        return binding.terminate(SHUTDOWN_GRACE_PERIOD).thenAccept(_ -> {});
     }
 
     public static ServerSettings settings(ActorSystem<?> system) {
@@ -116,6 +116,6 @@ public final class HttpServer {
                 .withTransparentHeadRequests(true)
                 // The gate looks at this address.
                 .withRemoteAddressAttribute(true)
-                .withParsingErrorHandler(MalformedRequests.class.getName());
+                .withParsingErrorHandler(MalformedRequestHandler.class.getName());
     }
 }

@@ -17,12 +17,12 @@ import javax.net.ssl.SSLSession;
  * token in the clear.
  */
 final class HttpsRedirect extends SSLEngine {
-    private static final Pattern HOST =
+    private static final Pattern HOST_HEADER =
             Pattern.compile("(?i)\r\nHost: *([a-z0-9_.:\\[\\]-]{1,260})\r\n");
 
     private final SSLEngine tls;
-    private boolean isFirst = true;
-    private Optional<String> host = Optional.empty();
+    private boolean isFirstRead = true;
+    private Optional<String> redirectHost = Optional.empty();
     private boolean redirected;
 
     HttpsRedirect(SSLContext context) {
@@ -33,14 +33,14 @@ final class HttpsRedirect extends SSLEngine {
     @Override
     public SSLEngineResult unwrap(ByteBuffer in, ByteBuffer[] out, int offset, int length)
             throws SSLException {
-        if (isFirst && in.hasRemaining()) {
-            isFirst = false;
+        if (isFirstRead && in.hasRemaining()) {
+            isFirstRead = false;
             var text = StandardCharsets.ISO_8859_1.decode(in.duplicate()).toString();
             if (text.startsWith("GET / ") || text.startsWith("HEAD / ")) {
-                host = HOST.matcher(text).results().findFirst().map(header -> header.group(1));
+                redirectHost = HOST_HEADER.matcher(text).results().findFirst().map(header -> header.group(1));
             }
         }
-        if (host.isEmpty()) {
+        if (redirectHost.isEmpty()) {
             return tls.unwrap(in, out, offset, length);
         }
         int consumed = in.remaining();
@@ -52,19 +52,19 @@ final class HttpsRedirect extends SSLEngine {
     @Override
     public SSLEngineResult wrap(ByteBuffer[] in, int offset, int length, ByteBuffer out)
             throws SSLException {
-        if (host.isEmpty()) {
+        if (redirectHost.isEmpty()) {
             return tls.wrap(in, offset, length, out);
         }
-        var answer =
+        var response =
                 redirected
                         ? ""
                         : "HTTP/1.1 307 Temporary Redirect\r\nLocation: https://"
-                                + host.get()
+                                + redirectHost.get()
                                 + "/\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
         redirected = true;
-        out.put(answer.getBytes(StandardCharsets.US_ASCII));
+        out.put(response.getBytes(StandardCharsets.US_ASCII));
         return new SSLEngineResult(
-                SSLEngineResult.Status.CLOSED, HandshakeStatus.NOT_HANDSHAKING, 0, answer.length());
+                SSLEngineResult.Status.CLOSED, HandshakeStatus.NOT_HANDSHAKING, 0, response.length());
     }
 
     @Override
@@ -109,7 +109,7 @@ final class HttpsRedirect extends SSLEngine {
 
     @Override
     public HandshakeStatus getHandshakeStatus() {
-        return host.isPresent() && !redirected
+        return redirectHost.isPresent() && !redirected
                 ? HandshakeStatus.NEED_WRAP
                 : tls.getHandshakeStatus();
     }

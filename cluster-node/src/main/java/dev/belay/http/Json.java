@@ -9,10 +9,10 @@ import com.fasterxml.jackson.databind.introspect.Annotated;
 import com.fasterxml.jackson.databind.introspect.AnnotatedMethod;
 import com.fasterxml.jackson.databind.introspect.JacksonAnnotationIntrospector;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
-import dev.belay.decision.access.Secret;
+import dev.belay.decision.access.SecretHash;
 import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.input.Mappers;
-import dev.belay.model.Adopted;
+import dev.belay.model.AdoptedDomain;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
@@ -30,16 +30,16 @@ public final class Json {
                     .addModule(new JavaTimeModule())
                     .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
                     .disable(SerializationFeature.WRITE_DURATIONS_AS_TIMESTAMPS)
-                    .annotationIntrospector(new ScalarRecords())
-                    .addMixIn(Secret.class, Hidden.class)
-                    .addMixIn(MembershipEvent.TokenMade.class, WithoutHash.class)
-                    .addMixIn(MembershipEvent.NodeAdded.class, WithoutHash.class)
-                    .addMixIn(Adopted.class, WithoutDefinition.class)
+                    .annotationIntrospector(new ScalarRecordIntrospector())
+                    .addMixIn(SecretHash.class, RedactedMixIn.class)
+                    .addMixIn(MembershipEvent.JoinTokenCreated.class, OmitHashMixIn.class)
+                    .addMixIn(MembershipEvent.NodeAdded.class, OmitHashMixIn.class)
+                    .addMixIn(AdoptedDomain.class, OmitDefinitionMixIn.class)
                     .build();
 
     private Json() {}
 
-    public static String text(Object value) {
+    public static String serialize(Object value) {
         try {
             return MAPPER.writeValueAsString(value);
         } catch (JsonProcessingException e) {
@@ -49,7 +49,7 @@ public final class Json {
     }
 
     /** Writes these records as their only component. A mix-in would depend on its Java name. */
-    private static final class ScalarRecords extends JacksonAnnotationIntrospector {
+    private static final class ScalarRecordIntrospector extends JacksonAnnotationIntrospector {
         private static final Set<Class<?>> TYPES =
                 Set.of(VmName.class, ServerName.class, Epoch.class, Incarnation.class);
 
@@ -65,15 +65,15 @@ public final class Json {
     }
 
     /** Not even the hash is shown. */
-    private abstract static class Hidden {
+    private abstract static class RedactedMixIn {
         @Override
         @JsonValue
         public abstract String toString();
     }
 
     @JsonIgnoreProperties({"definition", "flashBytes"})
-    private abstract static class WithoutDefinition {}
+    private abstract static class OmitDefinitionMixIn {}
 
     @JsonIgnoreProperties("hash")
-    private abstract static class WithoutHash {}
+    private abstract static class OmitHashMixIn {}
 }

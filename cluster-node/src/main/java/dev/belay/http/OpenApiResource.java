@@ -9,7 +9,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /openapi.yaml}: this API, as programs read it. A test holds it against the code. */
 final class OpenApiResource implements Resource {
-    private final String text = text();
+    private final String document = loadDocument();
 
     @Override
     public void register(RouteTable routes) {
@@ -17,11 +17,11 @@ final class OpenApiResource implements Resource {
     }
 
     private HttpResponse show(HttpRequest request) {
-        Query.of(request);
-        return Answers.yaml(text);
+        QueryParameters.of(request);
+        return Responses.yaml(document);
     }
 
-    private static String text() {
+    private static String loadDocument() {
         try (var file = OpenApiResource.class.getResourceAsStream("openapi.yaml")) {
             return new String(Objects.requireNonNull(file).readAllBytes(), StandardCharsets.UTF_8);
         } catch (IOException e) {

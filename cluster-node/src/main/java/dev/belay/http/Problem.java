@@ -9,9 +9,9 @@ import java.util.Map;
  *
  * @param detail what was expected and what came instead
  * @param hint what to do
- * @param more members that only this kind of problem has
+ * @param extensions members that only this kind of problem has
  */
-public record Problem(Code code, String detail, String hint, Map<String, Object> more) {
+public record Problem(Code code, String detail, String hint, Map<String, Object> extensions) {
     /** Never renamed: programs compare them. Each is listed in docs/api.md, which a test checks. */
     public enum Code {
         UNAUTHORIZED(401, "Missing or invalid credentials"),
@@ -68,14 +68,14 @@ public record Problem(Code code, String detail, String hint, Map<String, Object>
     }
 
     /** The same problem, with more words around its detail. */
-    public Problem with(String before, String after) {
-        return new Problem(code, before + detail + after, hint, more);
+    public Problem wrapDetail(String prefix, String suffix) {
+        return new Problem(code, prefix + detail + suffix, hint, extensions);
     }
 
     /**
      * @param instance the path that was asked for
      */
-    ObjectNode json(String instance) {
+    ObjectNode toJson(String instance) {
         var node = Json.MAPPER.createObjectNode();
         node.put("type", "urn:belay:problem:" + code.id());
         node.put("title", code.title);
@@ -83,7 +83,7 @@ public record Problem(Code code, String detail, String hint, Map<String, Object>
         node.put("detail", detail);
         node.put("instance", instance);
         node.put("hint", hint);
-        more.forEach((name, value) -> node.set(name, Json.MAPPER.valueToTree(value)));
+        extensions.forEach((name, value) -> node.set(name, Json.MAPPER.valueToTree(value)));
         return node;
     }
 }

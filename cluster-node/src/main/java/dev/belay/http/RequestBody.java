@@ -1,11 +1,11 @@
 package dev.belay.http;
 
 import dev.belay.http.Problem.Code;
-import dev.belay.input.Documents;
-import dev.belay.input.Documents.Syntax;
-import dev.belay.input.Fields;
-import dev.belay.input.FileText;
-import dev.belay.model.Fault;
+import dev.belay.input.DocumentParser;
+import dev.belay.input.DocumentParser.Syntax;
+import dev.belay.input.FieldReader;
+import dev.belay.input.TextDecoder;
+import dev.belay.model.FieldError;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -16,7 +16,7 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 
 /** What a request's body says, or the problem that says what is wrong with it. */
 public final class RequestBody {
-    private static final List<String> YAML =
+    private static final List<String> YAML_MEDIA_TYPES =
             List.of("application/yaml", "application/x-yaml", "text/yaml", "text/x-yaml");
 
     private RequestBody() {}
@@ -24,64 +24,64 @@ public final class RequestBody {
     /**
      * Reads an object's fields; others than those that {@code reader} asks for are refused.
      *
-     * @param expected the fields, for people
+     * @param expectedFields the fields, for people
      */
-    public static <T> T read(HttpEntity.Strict body, String expected, Function<Fields, T> reader) {
-        var what = "an object with " + expected;
+    public static <T> T read(HttpEntity.Strict body, String expectedFields, Function<FieldReader, T> reader) {
+        var expectedContent = "an object with " + expectedFields;
         var syntax = syntax(body.getContentType());
-        var faults = new ArrayList<Fault>();
-        Fields fields;
+        var errors = new ArrayList<FieldError>();
+        FieldReader fields;
         try {
-            fields = new Fields(Documents.object(text(body, what), syntax, expected), "", faults);
-        } catch (FileText.Unreadable e) {
-            throw malformed(what, e.why());
+            fields = new FieldReader(DocumentParser.readObject(text(body, expectedContent), syntax, expectedFields), "", errors);
+        } catch (TextDecoder.UnreadableInputException e) {
+            throw malformed(expectedContent, e.reason());
         }
         var value = reader.apply(fields);
-        fields.refuseOthers();
-        if (!faults.isEmpty()) {
-            throw invalid(Code.INVALID_BODY, faults);
+        fields.rejectUnknownFields();
+        if (!errors.isEmpty()) {
+            throw invalid(Code.INVALID_BODY, errors);
         }
         return value;
     }
 
-    public static ProblemException invalid(Code code, List<Fault> faults) {
+    public static ProblemException invalid(Code code, List<FieldError> errors) {
         return new ProblemException(
                 new Problem(
                         code,
-                        faults.stream()
-                                .map(fault -> fault.field() + ": " + fault.why())
+                        errors.stream()
+                                .map(error -> error.field() + ": " + error.reason())
                                 .collect(Collectors.joining("; ", "", ". Nothing was changed.")),
                         "Correct these fields and try again. For all fields, see GET /api/v1/openapi.yaml.",
-                        Map.of("faults", faults)));
+                        Map.of("faults", errors)));
     }
 
     public static Syntax syntax(ContentType type) {
-        var media = type.mediaType().mainType() + "/" + type.mediaType().subType();
-        if (media.equals("application/json")) {
+        var mediaType = type.mediaType().mainType() + "/" + type.mediaType().subType();
+        if (mediaType.equals("application/json")) {
             return Syntax.JSON;
         }
-        if (YAML.contains(media)) {
+        if (YAML_MEDIA_TYPES.contains(mediaType)) {
             return Syntax.YAML;
         }
         throw new ProblemException(
                 Code.UNSUPPORTED_MEDIA_TYPE,
                 "Content-Type must be application/json or application/yaml (got %s). Nothing was changed."
-                        .formatted(media.equals("none/none") ? "none" : media),
+                        .formatted(mediaType.equals("none/none") ? "none" : mediaType),
                 "With curl: -H 'Content-Type: application/yaml' --data-binary @spec.yaml");
     }
 
-    public static String text(HttpEntity.Strict body, String what) {
+    public static String text(HttpEntity.Strict body, String expectedContent) {
         try {
-            return FileText.of(body.getData().toArray());
-        } catch (FileText.Unreadable e) {
-            throw malformed(what, e.why());
+            return TextDecoder.decode(body.getData().toArray());
+        } catch (TextDecoder.UnreadableInputException e) {
+            throw malformed(expectedContent, e.reason());
         }
     }
 
-    public static ProblemException malformed(String what, String why) {
+    public static ProblemException malformed(String expectedContent, String reason) {
         return new ProblemException(
                 Code.MALFORMED_BODY,
-                "Cannot parse the input as %s: %s. Nothing was changed.".formatted(what, why),
+                "Cannot parse the input as %s: %s. Nothing was changed.".formatted(expectedContent, reason),
                 "For the expected format, see GET /api/v1/openapi.yaml.");
     }
 }

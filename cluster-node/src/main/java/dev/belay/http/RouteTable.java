@@ -31,38 +31,38 @@ import org.apache.pekko.http.javadsl.server.Route;
  * route is undocumented or unprotected.
  */
 public final class RouteTable extends AllDirectives {
-    private static final String BASE = "/api/v1";
-    private static final String FOR_ANYBODY = "anybody";
+    private static final String BASE_PATH = "/api/v1";
+    private static final String PUBLIC_ROLE = "anybody";
 
     /** A change here is the caller's own, or is checked against their VMs. */
-    private static final Set<String> OF_PEOPLE = Set.of("vms", "session", "tasks");
+    private static final Set<String> CALLER_SCOPED_RESOURCES = Set.of("vms", "session", "tasks");
 
-    private static final List<Operation> OPERATIONS = read();
+    private static final List<Operation> OPERATIONS = loadOperations();
 
     private final Map<String, Function<HttpRequest, Route>> handlers = new HashMap<>();
-    private final Handlers reads = new Handlers();
-    private final Handlers changes = new Handlers();
-    private final Handlers unauthenticated = new Handlers();
+    private final Handlers readGroup = new Handlers();
+    private final Handlers writeGroup = new Handlers();
+    private final Handlers publicGroup = new Handlers();
 
     /**
      * One operation of the OpenAPI document.
      *
      * @param path its parts; one in braces stands for any name
      * @param role the least that may call it; empty: anybody may, also a stranger
-     * @param isOfOneVm whether the path names the VM that it is about
+     * @param isVmScoped whether the path names the VM that it is about
      */
     public record Operation(
             String id,
             HttpMethod method,
             List<String> path,
             Optional<Role> role,
-            boolean isOfOneVm) {
-        private boolean isAt(List<String> asked) {
-            if (path.size() != asked.size()) {
+            boolean isVmScoped) {
+        private boolean matchesPath(List<String> requestPath) {
+            if (path.size() != requestPath.size()) {
                 return false;
             }
             for (int i = 0; i < path.size(); i++) {
-                if (!path.get(i).startsWith("{") && !path.get(i).equals(asked.get(i))) {
+                if (!path.get(i).startsWith("{") && !path.get(i).equals(requestPath.get(i))) {
                     return false;
                 }
             }
@@ -70,11 +70,11 @@ public final class RouteTable extends AllDirectives {
         }
 
         /** Whether it changes something that is not of certain VMs. */
-        public boolean isOfWholeCluster() {
-            return !method.equals(HttpMethods.GET) && !OF_PEOPLE.contains(path.get(2));
+        public boolean isClusterWideChange() {
+            return !method.equals(HttpMethods.GET) && !CALLER_SCOPED_RESOURCES.contains(path.get(2));
         }
 
-        public boolean isForAnybody() {
+        public boolean isPublic() {
             return role.isEmpty();
         }
     }
@@ -99,20 +99,20 @@ public final class RouteTable extends AllDirectives {
     public void on(String operationId, Function<HttpRequest, HttpResponse> handler) {
         var operation = operation(operationId);
         var group =
-                operation.isForAnybody()
-                        ? unauthenticated
-                        : operation.method().equals(HttpMethods.GET) ? reads : changes;
+                operation.isPublic()
+                        ? publicGroup
+                        : operation.method().equals(HttpMethods.GET) ? readGroup : writeGroup;
         onStream(
                 operationId,
                 request -> {
                     Supplier<HttpResponse> work = () -> handler.apply(request);
                     // An upload can take hours, and has a limit of its own.
                     var response =
-                            operationId.equals(HttpApi.UPLOAD)
+                            operationId.equals(HttpApi.UPLOAD_OPERATION_ID)
                                     ? Handlers.start(work)
                                     : group.submit(work);
                     return completeWithFuture(
-                            response.exceptionally(thrown -> HttpApi.answer(request, thrown)));
+                            response.exceptionally(failure -> HttpApi.errorResponse(request, failure)));
                 });
     }
 
@@ -123,7 +123,7 @@ public final class RouteTable extends AllDirectives {
 
     /** Adds a handler that gets the {@code {name}} in the path. */
     public void onNamed(String operationId, BiFunction<String, HttpRequest, HttpResponse> handler) {
-        on(operationId, request -> handler.apply(name(request), request));
+        on(operationId, request -> handler.apply(nameParameter(request), request));
     }
 
     /** Adds a handler that negotiates its content type. It must not block. */
@@ -140,16 +140,16 @@ public final class RouteTable extends AllDirectives {
             return reject();
         }
         return operation
-                .map(found -> handlers.get(found.id()))
+                .map(matched -> handlers.get(matched.id()))
                 .map(handler -> handler.apply(request))
                 .orElseGet(() ->
-                        at(request)
-                                .map(other -> reject(Rejections.method(other.method())))
-                                .reduce(reject(), (one, other) -> concat(one, other)));
+                        operationsAtPath(request)
+                                .map(alternative -> reject(Rejections.method(alternative.method())))
+                                .reduce(reject(), (combined, alternative) -> concat(combined, alternative)));
     }
 
     static Optional<Operation> find(HttpRequest request) {
-        return at(request)
+        return operationsAtPath(request)
                 .filter(operation -> operation.method().equals(request.method()))
                 .findFirst();
     }
@@ -163,12 +163,12 @@ public final class RouteTable extends AllDirectives {
                 .toList();
     }
 
-    private static Stream<Operation> at(HttpRequest request) {
+    private static Stream<Operation> operationsAtPath(HttpRequest request) {
         var path = path(request);
-        return OPERATIONS.stream().filter(operation -> operation.isAt(path));
+        return OPERATIONS.stream().filter(operation -> operation.matchesPath(path));
     }
 
-    private static List<Operation> read() {
+    private static List<Operation> loadOperations() {
         try (var document = RouteTable.class.getResourceAsStream("openapi.yaml")) {
             return new YAMLMapper()
                     .readTree(Objects.requireNonNull(document))
@@ -177,9 +177,9 @@ public final class RouteTable extends AllDirectives {
                     .flatMap(path ->
                             path.getValue()
                                     .propertyStream()
-                                    .filter(one -> one.getValue().has("x-role"))
-                                    .map(one ->
-                                            operation(path.getKey(), one.getKey(), one.getValue())))
+                                    .filter(method -> method.getValue().has("x-role"))
+                                    .map(method ->
+                                            parseOperation(path.getKey(), method.getKey(), method.getValue())))
                     .toList();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -195,13 +195,13 @@ public final class RouteTable extends AllDirectives {
                                 "openapi.yaml has no operation " + id + " with an x-role"));
     }
 
-    private static Operation operation(String path, String method, JsonNode described) {
-        var role = described.path("x-role").asText();
+    private static Operation parseOperation(String path, String method, JsonNode definition) {
+        var role = definition.path("x-role").asText();
         return new Operation(
-                described.path("operationId").asText(),
+                definition.path("operationId").asText(),
                 HttpMethods.lookup(method.toUpperCase(Locale.ROOT)).orElseThrow(),
-                parts(List.of((BASE + path).split("/"))),
-                role.equals(FOR_ANYBODY)
+                nonEmptySegments(List.of((BASE_PATH + path).split("/"))),
+                role.equals(PUBLIC_ROLE)
                         ? Optional.empty()
                         : Optional.of(Role.valueOf(role.toUpperCase(Locale.ROOT))),
                 path.startsWith("/vms/{name}"));
@@ -212,22 +212,22 @@ public final class RouteTable extends AllDirectives {
         return path(request).getLast();
     }
 
-    private static List<String> parts(Iterable<String> path) {
-        var parts = new ArrayList<String>();
-        path.forEach(part -> {
-            if (!part.isEmpty()) {
-                parts.add(part);
+    private static List<String> nonEmptySegments(Iterable<String> path) {
+        var segments = new ArrayList<String>();
+        path.forEach(segment -> {
+            if (!segment.isEmpty()) {
+                segments.add(segment);
             }
         });
-        return List.copyOf(parts);
+        return List.copyOf(segments);
     }
 
     /** The name in a path that has one, decoded as the routes have it. */
-    public static String name(HttpRequest request) {
+    public static String nameParameter(HttpRequest request) {
         return path(request).get(3);
     }
 
     private static List<String> path(HttpRequest request) {
-        return parts(request.getUri().pathSegments());
+        return nonEmptySegments(request.getUri().pathSegments());
     }
 }

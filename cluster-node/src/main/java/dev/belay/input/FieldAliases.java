@@ -16,10 +16,10 @@ final class FieldAliases {
      * Our fields by other products' words, for each object that has them. The words have only
      * letters, in lower case.
      */
-    private static final Map<Place, Map<String, String>> WORDS =
+    private static final Map<Section, Map<String, String>> ALIASES =
             Map.of(
-                    Place.VM,
-                    words(
+                    Section.VM,
+                    parseAliases(
                             "name = vmname, hostname, title, id, metadata",
                             "cpus = vcpu, vcpus, cores, smp, processors, numcpus, cpucount, cpucores, sockets",
                             "memoryMiB = memory, mem, ram, memorymb, memsize, maxmem, maxmemory, memorygb, memorygib",
@@ -31,8 +31,8 @@ final class FieldAliases {
                             "commandLine = cmdline, append, args, kernelargs, bootargs, kernelparams, extra",
                             "placement = host, hosts, server, servers, node, nodes, affinity",
                             "level = ha, sla, protection, replication, faulttolerance"),
-                    Place.DISK,
-                    words(
+                    Section.DISK,
+                    parseAliases(
                             "name = id, label, target, device, dev",
                             "kind = type, storage, pool",
                             "path = file, filename, location, volume",
@@ -40,30 +40,30 @@ final class FieldAliases {
                             "format = driver, imageformat, diskformat",
                             "sizeMiB = size, capacity, disksize, sizegb, sizegib, sizemb",
                             "readOnly = ro, readonlydisk"),
-                    Place.NIC,
-                    words(
+                    Section.NIC,
+                    parseAliases(
                             "bridge = network, source, switch, vswitch, vmbr, br, link, net, parent, name",
                             "vlan = vlanid, vlantag, tag",
                             "mac = macaddress, macaddr, hwaddr, hwaddress, ethernetaddress",
                             "address = ip, ipaddress, ipaddr, ipv4, addresses"),
-                    Place.OTHER,
+                    Section.OTHER,
                     Map.of());
 
     /** Advice for fields that have no direct equivalent, by a field that identifies the object. */
     private static final Map<String, Map<String, String>> ADVICE =
             Map.of(
                     "bridge",
-                            words(
+                            parseAliases(
                                     "add a NIC with 'vlan' for each VLAN = trunks",
                                     "set it in the guest or through DHCP = mtu",
                                     "set it in cloudInit, next to address = gateway, gw, dns"),
                     "firmware",
-                            words(
+                            parseAliases(
                                     "use firmware: uefi-secure = secureboot, enablesecureboot, preenrolledkeys",
                                     "use firmware: bios, uefi or uefi-secure = bios, uefi, efi, ovmf, efidisk, generation, loader",
                                     "move it into cloudInit = sshkeys, userdata, networkconfig"),
                     "sshKeys",
-                            words(
+                            parseAliases(
                                     "use sshKeys = sshauthorizedkeys, authorizedkeys, sshkey, sshpublickeys, publickeys, keys",
                                     "use address and gateway, or networkConfig = ip, ipconfig, ipaddress, addresses, network, networkdata",
                                     "use dns = nameserver, nameservers",
@@ -72,20 +72,20 @@ final class FieldAliases {
     private static final long KIB = 1024;
 
     /** No VM has so many MiB of memory. */
-    private static final long BYTES = KIB * KIB * KIB;
+    private static final long LIKELY_BYTES_THRESHOLD = KIB * KIB * KIB;
 
     /** Hardly a VM has so many MiB of memory, and nearly each has more KiB. */
-    private static final long KIBIBYTES = KIB * KIB / 2;
+    private static final long LIKELY_KIB_THRESHOLD = KIB * KIB / 2;
 
     private FieldAliases() {}
 
-    enum Place {
+    enum Section {
         VM,
         DISK,
         NIC,
         OTHER;
 
-        static Place of(String path) {
+        static Section of(String path) {
             return path.isEmpty()
                     ? VM
                     : path.matches("disks\\[\\d+]\\.")
@@ -99,44 +99,44 @@ final class FieldAliases {
      *
      * @param object that has their word
      */
-    static Optional<String> ours(
-            Place place, String theirs, Iterable<String> known, JsonNode object) {
-        var plain = plain(theirs);
-        for (var field : known) {
-            if (plain(field).equals(plain)) {
+    static Optional<String> findIntendedField(
+            Section section, String alias, Iterable<String> knownFields, JsonNode object) {
+        var normalized = normalize(alias);
+        for (var field : knownFields) {
+            if (normalize(field).equals(normalized)) {
                 return Optional.of(field);
             }
         }
-        return Optional.ofNullable(WORDS.getOrDefault(place, Map.of()).get(plain))
-                .map(field -> field.equals("path") && isMade(object) ? "image" : field);
+        return Optional.ofNullable(ALIASES.getOrDefault(section, Map.of()).get(normalized))
+                .map(field -> field.equals("path") && isCreatedByBelay(object) ? "image" : field);
     }
 
     /** Returns the fault for an unknown field about which there is advice. */
-    static Optional<String> advice(String theirs, Set<String> known) {
-        return known.stream()
+    static Optional<String> advice(String alias, Set<String> knownFields) {
+        return knownFields.stream()
                 .flatMap(field ->
-                        Stream.ofNullable(ADVICE.getOrDefault(field, Map.of()).get(plain(theirs))))
+                        Stream.ofNullable(ADVICE.getOrDefault(field, Map.of()).get(normalize(alias))))
                 .findFirst()
                 .map("unknown field; "::concat);
     }
 
     /** Whether a disk is one that Belay makes: its file is what it begins as. */
-    private static boolean isMade(JsonNode disk) {
-        return Choice.DISK_KIND.of(disk.path("kind").asText()).filter(DiskKind::isMade).isPresent();
+    private static boolean isCreatedByBelay(JsonNode disk) {
+        return EnumChoice.DISK_KIND.parse(disk.path("kind").asText()).filter(DiskKind::isMade).isPresent();
     }
 
     /** Says how a field is written here, with the value that was given if that is plain. */
-    static String written(Place place, String field, String theirs, JsonNode object) {
-        var value = object.path(theirs);
-        var text = value.isValueNode() ? Fields.shown(value.asText()) : "";
+    static String suggestReplacement(Section section, String field, String alias, JsonNode object) {
+        var value = object.path(alias);
+        var text = value.isValueNode() ? FieldReader.toDisplayText(value.asText()) : "";
         return switch (field) {
             case String _ when text.isEmpty() -> "use " + field;
-            case "cpus" -> "use cpus: " + processors(object, text);
-            case "memoryMiB", "sizeMiB" -> size(field, theirs, text);
+            case "cpus" -> "use cpus: " + cpuCount(object, text);
+            case "memoryMiB", "sizeMiB" -> suggestSize(field, alias, text);
             case "disks" ->
-                    isInstaller(text) ? installer(text) : "use " + disks(text).orElse(field);
-            case "cdroms" -> installer(text);
-            case "nics" -> "use " + nics(text).orElse(field);
+                    isIso(text) ? suggestCdrom(text) : "use " + suggestDisks(text).orElse(field);
+            case "cdroms" -> suggestCdrom(text);
+            case "nics" -> "use " + suggestNics(text).orElse(field);
             case "placement" -> "use placement: {only: [%s]}".formatted(text);
             case "level" -> "use " + field;
             case "kind" -> "use " + (text.matches("(?i)raw|qcow2") ? "format: " + text : field);
@@ -144,86 +144,86 @@ final class FieldAliases {
         };
     }
 
-    private static boolean isInstaller(String text) {
+    private static boolean isIso(String text) {
         return text.toLowerCase(Locale.ROOT).endsWith(".iso");
     }
 
-    private static String installer(String file) {
+    private static String suggestCdrom(String file) {
         return "use cdroms: [{name: install, image: %s}]".formatted(file);
     }
 
     /** What to write in place of a text where a list or an object should be; may be empty. */
-    static String hint(String path, String field, JsonNode value) {
-        var slip = value.isTextual() ? YamlTypos.inWord(value.asText()) : Optional.<String>empty();
-        if (!value.isTextual() || !path.isEmpty() || slip.isPresent()) {
-            return slip.map("; "::concat).orElse("");
+    static String wrongTypeHint(String path, String field, JsonNode value) {
+        var typo = value.isTextual() ? YamlTypos.diagnoseToken(value.asText()) : Optional.<String>empty();
+        if (!value.isTextual() || !path.isEmpty() || typo.isPresent()) {
+            return typo.map("; "::concat).orElse("");
         }
-        var text = Fields.shown(value.asText());
-        var whole =
+        var text = FieldReader.toDisplayText(value.asText());
+        var suggestion =
                 switch (field.replaceFirst("\\[.*", "")) {
-                    case "disks" -> disks(text);
-                    case "nics" -> nics(text);
+                    case "disks" -> suggestDisks(text);
+                    case "nics" -> suggestNics(text);
                     case "placement" -> Optional.of("placement: {only: [%s]}".formatted(text));
                     default -> Optional.<String>empty();
                 };
-        return whole.map("; use "::concat).orElse("");
+        return suggestion.map("; use "::concat).orElse("");
     }
 
-    private static Optional<String> disks(String text) {
-        return Amounts.mebibytes(text)
+    private static Optional<String> suggestDisks(String text) {
+        return Amounts.parseMebibytes(text)
                 .map(size -> "sizeMiB: " + size.toBigInteger())
-                .or(() -> Optional.of(text).filter(t -> t.startsWith("/")).map("image: "::concat))
+                .or(() -> Optional.of(text).filter(path -> path.startsWith("/")).map("image: "::concat))
                 .map("disks: [{name: root, kind: mirrored, %s}]"::formatted);
     }
 
-    private static Optional<String> nics(String text) {
+    private static Optional<String> suggestNics(String text) {
         return Optional.of(text)
                 .filter(name -> name.matches("[a-zA-Z][a-zA-Z0-9_.-]{0,14}"))
                 .map("nics: [{bridge: %s}]"::formatted);
     }
 
     /** Others count sockets, the cores of each, and sometimes the threads of each core. */
-    private static String processors(JsonNode object, String text) {
-        var parts =
+    private static String cpuCount(JsonNode object, String text) {
+        var factors =
                 Stream.of("sockets", "cores", "threads")
-                        .map(part -> Amounts.whole(object.path(part).asText()))
+                        .map(key -> Amounts.parseInteger(object.path(key).asText()))
                         .flatMap(Optional::stream)
                         .toList();
-        return parts.size() < 2
+        return factors.size() < 2
                 ? text
-                : parts.stream().reduce(BigDecimal.ONE, BigDecimal::multiply).toPlainString();
+                : factors.stream().reduce(BigDecimal.ONE, BigDecimal::multiply).toPlainString();
     }
 
     /**
      * Others write bytes, or KiB as libvirt does, and do not say so. A number that would be
      * hundreds of GiB is taken for one of these.
      */
-    private static String size(String field, String theirs, String text) {
-        var number = Amounts.whole(text).map(BigDecimal::longValue).orElse(0L);
-        var unit = plain(theirs).matches(".*gi?b") ? "G" : "";
-        long bytes = field.equals("sizeMiB") ? Amounts.MOST_DISK_MIB : BYTES;
-        if (unit.isEmpty() && number >= bytes) {
+    private static String suggestSize(String field, String alias, String text) {
+        var number = Amounts.parseInteger(text).map(BigDecimal::longValue).orElse(0L);
+        var unit = normalize(alias).matches(".*gi?b") ? "G" : "";
+        long bytesThreshold = field.equals("sizeMiB") ? Amounts.MAX_DISK_MIB : LIKELY_BYTES_THRESHOLD;
+        if (unit.isEmpty() && number >= bytesThreshold) {
             return "use %s: %d if you meant %d bytes".formatted(field, number / KIB / KIB, number);
         }
-        if (unit.isEmpty() && number >= KIBIBYTES && field.equals("memoryMiB")) {
+        if (unit.isEmpty() && number >= LIKELY_KIB_THRESHOLD && field.equals("memoryMiB")) {
             return "use %s: %d if you meant %d KiB".formatted(field, number / KIB, number);
         }
-        return Amounts.mebibytes(text + unit)
+        return Amounts.parseMebibytes(text + unit)
                 .map(size -> "use " + field + ": " + size.toBigInteger())
                 .orElse("use " + field);
     }
 
-    private static String plain(String word) {
-        return word.replaceAll("[^a-zA-Z]", "").toLowerCase(Locale.ROOT);
+    private static String normalize(String name) {
+        return name.replaceAll("[^a-zA-Z]", "").toLowerCase(Locale.ROOT);
     }
 
-    private static Map<String, String> words(String... lines) {
+    private static Map<String, String> parseAliases(String... lines) {
         return Map.ofEntries(
                 Stream.of(lines)
                         .flatMap(line -> {
                             var parts = line.split(" = ", 2);
                             return List.of(parts[1].split(", ")).stream()
-                                    .map(theirs -> Map.entry(theirs, parts[0]));
+                                    .map(alias -> Map.entry(alias, parts[0]));
                         })
                         .<Map.Entry<String, String>>toArray(Map.Entry[]::new));
     }

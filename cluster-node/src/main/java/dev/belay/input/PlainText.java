@@ -15,28 +15,28 @@ public final class PlainText {
     private static final Pattern LINE_END = Pattern.compile("\\r+\\n?|\\n");
 
     /** Control characters, and those that turn the direction of what follows. */
-    private static final String CONTROL = "\\p{Cc}\\x{202a}-\\x{202e}\\x{2066}-\\x{2069}";
+    private static final String CONTROL_RANGES = "\\p{Cc}\\x{202a}-\\x{202e}\\x{2066}-\\x{2069}";
 
-    private static final Pattern CONTROLS = Pattern.compile("[" + CONTROL + "&&[^\\n\\t]]");
-    private static final Pattern ANY_CONTROL = Pattern.compile("[" + CONTROL + "]");
+    private static final Pattern CONTROL_EXCEPT_NEWLINE_AND_TAB = Pattern.compile("[" + CONTROL_RANGES + "&&[^\\n\\t]]");
+    private static final Pattern ANY_CONTROL = Pattern.compile("[" + CONTROL_RANGES + "]");
 
     private PlainText() {}
 
     /** The text in one line, with a mark in place of each control character. */
-    public static String marked(String text) {
+    public static String maskControlCharacters(String text) {
         return ANY_CONTROL.matcher(text).replaceAll("?");
     }
 
     /** The last lines, each with its end. Empty lines after the last word count for nothing. */
-    public static String lastLines(String text, int most) {
-        var plain = CONTROLS.matcher(lines(ESCAPES.matcher(text).replaceAll(""))).replaceAll("");
-        var lines = plain.stripTrailing().lines().toList();
+    public static String lastLines(String text, int maxLines) {
+        var sanitized = CONTROL_EXCEPT_NEWLINE_AND_TAB.matcher(normalizeLineEndings(ESCAPES.matcher(text).replaceAll(""))).replaceAll("");
+        var lines = sanitized.stripTrailing().lines().toList();
         return String.join(
                 "",
-                lines.stream().skip(Math.max(0, lines.size() - most)).map(l -> l + "\n").toList());
+                lines.stream().skip(Math.max(0, lines.size() - maxLines)).map(line -> line + "\n").toList());
     }
 
-    private static String lines(String text) {
+    private static String normalizeLineEndings(String text) {
         return LINE_END.matcher(text).replaceAll("\n");
     }
 }

@@ -13,36 +13,36 @@ public final class Spelling {
      * The right word, if at most one letter of it is too many, missing or wrong; in long words some
      * more.
      */
-    public static Optional<String> nearest(String word, Collection<String> right) {
-        return right.stream()
-                .filter(one -> distance(word, one) <= Math.max(1, one.length() / 4))
-                .min(Comparator.comparingInt(one -> distance(word, one)));
+    public static Optional<String> closestMatch(String input, Collection<String> candidates) {
+        return candidates.stream()
+                .filter(candidate -> editDistance(input, candidate) <= Math.max(1, candidate.length() / 4))
+                .min(Comparator.comparingInt(candidate -> editDistance(input, candidate)));
     }
 
     /**
      * How many letters must be changed, added or left away; two that changed places count as one.
      */
-    private static int distance(String one, String other) {
-        var cost = new int[one.length() + 1][other.length() + 1];
-        IntStream.rangeClosed(0, one.length()).forEach(i -> cost[i][0] = i);
-        IntStream.rangeClosed(0, other.length()).forEach(j -> cost[0][j] = j);
-        for (int i = 1; i <= one.length(); i++) {
-            for (int j = 1; j <= other.length(); j++) {
-                boolean same = one.charAt(i - 1) == other.charAt(j - 1);
+    private static int editDistance(String source, String target) {
+        var cost = new int[source.length() + 1][target.length() + 1];
+        IntStream.rangeClosed(0, source.length()).forEach(i -> cost[i][0] = i);
+        IntStream.rangeClosed(0, target.length()).forEach(j -> cost[0][j] = j);
+        for (int i = 1; i <= source.length(); i++) {
+            for (int j = 1; j <= target.length(); j++) {
+                boolean isMatch = source.charAt(i - 1) == target.charAt(j - 1);
                 cost[i][j] =
                         Math.min(
-                                cost[i - 1][j - 1] + (same ? 0 : 1),
+                                cost[i - 1][j - 1] + (isMatch ? 0 : 1),
                                 1 + Math.min(cost[i - 1][j], cost[i][j - 1]));
-                boolean swapped =
+                boolean isTransposition =
                         i > 1
                                 && j > 1
-                                && one.charAt(i - 1) == other.charAt(j - 2)
-                                && one.charAt(i - 2) == other.charAt(j - 1);
-                if (swapped) {
+                                && source.charAt(i - 1) == target.charAt(j - 2)
+                                && source.charAt(i - 2) == target.charAt(j - 1);
+                if (isTransposition) {
                     cost[i][j] = Math.min(cost[i][j], cost[i - 2][j - 2] + 1);
                 }
             }
         }
-        return cost[one.length()][other.length()];
+        return cost[source.length()][target.length()];
     }
 }

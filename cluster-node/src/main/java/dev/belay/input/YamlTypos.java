@@ -11,111 +11,111 @@ import org.yaml.snakeyaml.error.MarkedYAMLException;
  */
 final class YamlTypos {
     /** In front of a field: its indentation, and the dash of a list's element. */
-    private static final String FRONT = "^ *(?:- +)?";
+    private static final String LINE_PREFIX = "^ *(?:- +)?";
 
-    private static final Pattern NO_BLANK_AFTER_COLON =
-            Pattern.compile(FRONT + "([A-Za-z]{2,}):((?!//)[^\\s:](?:(?!: ).)*)$");
+    private static final Pattern NO_SPACE_AFTER_COLON =
+            Pattern.compile(LINE_PREFIX + "([A-Za-z]{2,}):((?!//)[^\\s:](?:(?!: ).)*)$");
 
-    private static final Pattern NO_BLANK_AFTER_DASH =
+    private static final Pattern NO_SPACE_AFTER_DASH =
             Pattern.compile("^ *-([A-Za-z]+):(?:\\s.*)?$");
 
     private static final Pattern SECOND_COLON =
-            Pattern.compile(FRONT + "([A-Za-z]+): +([^\"'{\\[>|&*!].*: .*)$");
+            Pattern.compile(LINE_PREFIX + "([A-Za-z]+): +([^\"'{\\[>|&*!].*: .*)$");
 
     private YamlTypos() {}
 
     /** Says where a blank is missing, or where something stands that is no YAML at all. */
-    static Optional<String> missingBlank(String text) {
+    static Optional<String> diagnoseDocument(String text) {
         var lines = text.lines().toList();
-        for (int k = 0; k < lines.size(); k++) {
-            var line = lines.get(k).stripTrailing();
+        for (int i = 0; i < lines.size(); i++) {
+            var line = lines.get(i).stripTrailing();
             if (line.strip().startsWith("```")) {
                 return Optional.of(
                         "line %d contains a Markdown code fence (```); remove that line"
-                                .formatted(k + 1));
+                                .formatted(i + 1));
             }
-            var colon = NO_BLANK_AFTER_COLON.matcher(line);
-            if (colon.matches()) {
+            var colonMatcher = NO_SPACE_AFTER_COLON.matcher(line);
+            if (colonMatcher.matches()) {
                 return Optional.of(
                         "missing space after the colon on line %d; use %s: %s"
-                                .formatted(k + 1, colon.group(1), Fields.shown(colon.group(2))));
+                                .formatted(i + 1, colonMatcher.group(1), FieldReader.toDisplayText(colonMatcher.group(2))));
             }
-            var dash = NO_BLANK_AFTER_DASH.matcher(line);
-            if (dash.matches()) {
+            var dashMatcher = NO_SPACE_AFTER_DASH.matcher(line);
+            if (dashMatcher.matches()) {
                 return Optional.of(
                         "missing space after the dash on line %d; use - %s:"
-                                .formatted(k + 1, dash.group(1)));
+                                .formatted(i + 1, dashMatcher.group(1)));
             }
         }
         return Optional.empty();
     }
 
     /** Says the same of a word that was read as a whole because of it. */
-    static Optional<String> inWord(String word) {
-        var colon = NO_BLANK_AFTER_COLON.matcher(word);
-        if (colon.matches()) {
+    static Optional<String> diagnoseToken(String token) {
+        var colonMatcher = NO_SPACE_AFTER_COLON.matcher(token);
+        if (colonMatcher.matches()) {
             return Optional.of(
                     "missing space after the colon; use %s: %s"
-                            .formatted(colon.group(1), Fields.shown(colon.group(2))));
+                            .formatted(colonMatcher.group(1), FieldReader.toDisplayText(colonMatcher.group(2))));
         }
-        return word.matches("-[A-Za-z]+")
-                ? Optional.of("missing space after the dash; use - " + word.substring(1) + ":")
+        return token.matches("-[A-Za-z]+")
+                ? Optional.of("missing space after the dash; use - " + token.substring(1) + ":")
                 : Optional.empty();
     }
 
     /** Says what the line in which the parser stumbled has too much or too little. */
-    static Optional<String> at(MarkedYAMLException stumbled, String text) {
-        var at = stumbled.getProblemMark();
-        var problem = String.valueOf(stumbled.getProblem());
-        if (at == null) {
+    static Optional<String> diagnoseParseError(MarkedYAMLException error, String text) {
+        var position = error.getProblemMark();
+        var problem = String.valueOf(error.getProblem());
+        if (position == null) {
             return Optional.empty();
         }
-        boolean isInNoBlock = problem.startsWith("expected <block end>");
-        if (!isInNoBlock && !problem.startsWith("mapping values are not allowed")) {
+        boolean isOutsideBlock = problem.startsWith("expected <block end>");
+        if (!isOutsideBlock && !problem.startsWith("mapping values are not allowed")) {
             return Optional.empty();
         }
-        var lines = text.lines().limit(at.getLine() + 1L).toList();
-        var line = lines.size() > at.getLine() ? lines.getLast() : "";
-        var colon = SECOND_COLON.matcher(line);
-        return !isInNoBlock && colon.matches()
+        var lines = text.lines().limit(position.getLine() + 1L).toList();
+        var line = lines.size() > position.getLine() ? lines.getLast() : "";
+        var colonMatcher = SECOND_COLON.matcher(line);
+        return !isOutsideBlock && colonMatcher.matches()
                 ? Optional.of(
                         "line %d contains a second colon; put the value of %s in quotes"
-                                .formatted(lines.size(), colon.group(1)))
-                : indented(lines);
+                                .formatted(lines.size(), colonMatcher.group(1)))
+                : diagnoseIndentation(lines);
     }
 
     /**
      * Compares the last line's indentation with that of the lines above it. Of all blocks that it
      * may go on with, the one is meant whose lines begin nearest to where it does.
      */
-    private static Optional<String> indented(List<String> lines) {
-        int last = begin(lines.getLast());
-        int nearest = Integer.MAX_VALUE;
-        int outermost = Integer.MAX_VALUE;
+    private static Optional<String> diagnoseIndentation(List<String> lines) {
+        int lastIndent = indentOf(lines.getLast());
+        int nearestIndent = Integer.MAX_VALUE;
+        int minIndent = Integer.MAX_VALUE;
         for (var line : lines.reversed().subList(1, lines.size())) {
-            int begin = begin(line);
-            if (line.isBlank() || line.strip().startsWith("#") || begin >= outermost) {
+            int indent = indentOf(line);
+            if (line.isBlank() || line.strip().startsWith("#") || indent >= minIndent) {
                 continue;
             }
-            outermost = begin;
-            if (Math.abs(last - begin) < Math.abs(last - nearest)) {
-                nearest = begin;
+            minIndent = indent;
+            if (Math.abs(lastIndent - indent) < Math.abs(lastIndent - nearestIndent)) {
+                nearestIndent = indent;
             }
         }
-        int blanks = Math.abs(last - nearest);
-        return blanks == 0 || nearest == Integer.MAX_VALUE
+        int indentDifference = Math.abs(lastIndent - nearestIndent);
+        return indentDifference == 0 || nearestIndent == Integer.MAX_VALUE
                 ? Optional.empty()
                 : Optional.of(
                         "line %d is indented %s %s than the lines above it"
                                 .formatted(
                                         lines.size(),
-                                        blanks == 1 ? "one space" : blanks + " spaces",
-                                        last < nearest ? "less" : "more"));
+                                        indentDifference == 1 ? "one space" : indentDifference + " spaces",
+                                        lastIndent < nearestIndent ? "less" : "more"));
     }
 
     /** Where a line's first field begins. */
-    private static int begin(String line) {
-        var front = Pattern.compile(FRONT).matcher(line);
-        return front.find() ? front.end() : 0;
+    private static int indentOf(String line) {
+        var prefix = Pattern.compile(LINE_PREFIX).matcher(line);
+        return prefix.find() ? prefix.end() : 0;
     }
 }

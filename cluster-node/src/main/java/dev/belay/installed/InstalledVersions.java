@@ -24,22 +24,22 @@ import java.util.stream.StreamSupport;
  * something may run from it: {@code run/VERSION}, which never changes. Links name three of them.
  */
 public final class InstalledVersions {
-    private static final String RUN = "run";
+    private static final String RUN_DIRECTORY = "run";
 
     /** What a packaged QEMU is to the kernel, as it brings its own libraries. */
-    private static final String LOADER = "usr/lib/x86_64-linux-gnu/ld-linux-x86-64.so.2";
+    private static final String QEMU_LOADER = "usr/lib/x86_64-linux-gnu/ld-linux-x86-64.so.2";
 
     private final Path home;
 
     /** What nobody wanted at the last look. */
-    private Set<Path> unwanted = Set.of();
+    private Set<Path> deletionCandidates = Set.of();
 
     public InstalledVersions(Path home) {
         this.home = home;
     }
 
     /** What a link leads to. */
-    public enum Which {
+    public enum Link {
         /** The version in which this machine's node starts. */
         CURRENT,
         /** The version that was installed last. */
@@ -52,46 +52,46 @@ public final class InstalledVersions {
      * A version of Belay.
      *
      * @param name as its package is called
-     * @param folder its real path, by which everything of it is started
-     * @param speaks the newest cluster version that it understands
+     * @param directory its real path, by which everything of it is started
+     * @param maxClusterVersion the newest cluster version that it understands
      */
-    public record Installed(String name, Path folder, int speaks) {}
+    public record Version(String name, Path directory, int maxClusterVersion) {}
 
     /** Those among which this program is; empty: no Debian package brought it. */
-    public static Optional<InstalledVersions> here() {
+    public static Optional<InstalledVersions> detect() {
         return Optional.ofNullable(System.getProperty("belay.root"))
                 .map(root -> Path.of(root).getParent())
-                .filter(run -> run.endsWith(RUN))
-                .map(run -> new InstalledVersions(Objects.requireNonNull(run.getParent())))
-                .filter(versions -> versions.get(Which.NEWEST).isPresent());
+                .filter(runDirectory -> runDirectory.endsWith(RUN_DIRECTORY))
+                .map(runDirectory -> new InstalledVersions(Objects.requireNonNull(runDirectory.getParent())))
+                .filter(versions -> versions.get(Link.NEWEST).isPresent());
     }
 
     /** Empty: there is none, or it is gone. */
-    public Optional<Installed> get(Which which) {
+    public Optional<Version> get(Link link) {
         try {
-            return Optional.of(read(link(which).toRealPath()));
+            return Optional.of(read(pathOf(link).toRealPath()));
         } catch (IOException e) {
             return Optional.empty();
         }
     }
 
-    private static Installed read(Path folder) throws IOException {
-        var speaks = folder.resolve("speaks");
-        return new Installed(
-                String.valueOf(folder.getFileName()),
-                folder,
-                Files.exists(speaks)
-                        ? Integer.parseInt(Files.readString(speaks).strip())
+    private static Version read(Path directory) throws IOException {
+        var maxClusterVersionFile = directory.resolve("speaks");
+        return new Version(
+                String.valueOf(directory.getFileName()),
+                directory,
+                Files.exists(maxClusterVersionFile)
+                        ? Integer.parseInt(Files.readString(maxClusterVersionFile).strip())
                         : ClusterVersion.FIRST);
     }
 
     /** Lets this machine's node start in that version from now on. */
-    public void choose(Installed version) {
-        var fresh = home.resolve("current.new");
+    public void setCurrent(Version version) {
+        var tempLink = home.resolve("current.new");
         try {
-            Files.deleteIfExists(fresh);
-            Files.createSymbolicLink(fresh, home.relativize(version.folder()));
-            Files.move(fresh, link(Which.CURRENT), StandardCopyOption.ATOMIC_MOVE);
+            Files.deleteIfExists(tempLink);
+            Files.createSymbolicLink(tempLink, home.relativize(version.directory()));
+            Files.move(tempLink, pathOf(Link.CURRENT), StandardCopyOption.ATOMIC_MOVE);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -103,52 +103,52 @@ public final class InstalledVersions {
      * last look, too, is deleted.
      *
      * @param clusterVersion a node does not start in a version that does not understand it
-     * @param isNeeded whether a VM may still want to run in this build of QEMU
+     * @param isQemuNeeded whether a VM may still want to run in this build of QEMU
      * @return what was deleted
      */
-    public List<String> clear(int clusterVersion, Predicate<String> isNeeded) throws IOException {
-        var wanted =
-                Stream.of(Which.values())
-                        .flatMap(which -> get(which).stream())
-                        .filter(version -> version.speaks() >= clusterVersion)
-                        .map(Installed::folder)
+    public List<String> deleteUnused(int clusterVersion, Predicate<String> isQemuNeeded) throws IOException {
+        var startableVersions =
+                Stream.of(Link.values())
+                        .flatMap(link -> get(link).stream())
+                        .filter(version -> version.maxClusterVersion() >= clusterVersion)
+                        .map(Version::directory)
                         .toList();
-        var running = running();
+        var runningFileKeys = runningFileKeys();
         var deleted = new ArrayList<String>();
-        var found = new HashSet<Path>();
+        var candidates = new HashSet<Path>();
         // A QEMU that versions share goes after the last of them.
         for (var glob : List.of("[0-9]*", "qemu-*")) {
-            for (var folder : folders(glob)) {
-                if (!wanted.contains(folder)
-                        && !isShared(folder)
-                        && !isNeeded.test(
-                                String.valueOf(folder.getFileName()).replaceFirst("^qemu-", ""))
-                        && programs(folder).noneMatch(running::contains)) {
-                    if (unwanted.contains(folder)) {
-                        delete(folder);
-                        deleted.add(String.valueOf(folder.getFileName()));
+            for (var directory : listDirectories(glob)) {
+                if (!startableVersions.contains(directory)
+                        && !isReferencedQemu(directory)
+                        && !isQemuNeeded.test(
+                                String.valueOf(directory.getFileName()).replaceFirst("^qemu-", ""))
+                        && executableFileKeys(directory).noneMatch(runningFileKeys::contains)) {
+                    if (deletionCandidates.contains(directory)) {
+                        delete(directory);
+                        deleted.add(String.valueOf(directory.getFileName()));
                     } else {
-                        found.add(folder);
+                        candidates.add(directory);
                     }
                 }
             }
         }
-        unwanted = found;
-        forgetOldPaths();
+        deletionCandidates = candidates;
+        deleteDanglingLinks();
         return deleted;
     }
 
-    private List<Path> folders(String glob) throws IOException {
-        try (var found = Files.newDirectoryStream(home.resolve(RUN).toRealPath(), glob)) {
-            return StreamSupport.stream(found.spliterator(), false).toList();
+    private List<Path> listDirectories(String glob) throws IOException {
+        try (var entries = Files.newDirectoryStream(home.resolve(RUN_DIRECTORY).toRealPath(), glob)) {
+            return StreamSupport.stream(entries.spliterator(), false).toList();
         }
     }
 
     /** Whether it is the QEMU of a version that is there. */
-    private boolean isShared(Path folder) throws IOException {
-        for (var version : folders("[0-9]*")) {
+    private boolean isReferencedQemu(Path directory) throws IOException {
+        for (var version : listDirectories("[0-9]*")) {
             var qemu = version.resolve("qemu");
-            if (Files.exists(qemu) && Files.isSameFile(qemu, folder)) {
+            if (Files.exists(qemu) && Files.isSameFile(qemu, directory)) {
                 return true;
             }
         }
@@ -156,23 +156,23 @@ public final class InstalledVersions {
     }
 
     /** The files of all programs that run, whatever they are called now. */
-    private static Set<Object> running() throws IOException {
+    private static Set<Object> runningFileKeys() throws IOException {
         try (var processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
             return StreamSupport.stream(processes.spliterator(), false)
-                    .flatMap(process -> key(process.resolve("exe")))
+                    .flatMap(process -> fileKey(process.resolve("exe")))
                     .collect(Collectors.toSet());
         }
     }
 
     /** The programs of a version, or of a QEMU, that run for long. */
-    private static Stream<Object> programs(Path folder) {
+    private static Stream<Object> executableFileKeys(Path directory) {
         // A QEMU that is only linked there stays without that version.
-        var qemu = Files.isSymbolicLink(folder.resolve("qemu")) ? "" : "qemu/";
-        return Stream.of("java/bin/java", "leash", qemu + LOADER, LOADER)
-                .flatMap(program -> key(folder.resolve(program)));
+        var qemuPrefix = Files.isSymbolicLink(directory.resolve("qemu")) ? "" : "qemu/";
+        return Stream.of("java/bin/java", "leash", qemuPrefix + QEMU_LOADER, QEMU_LOADER)
+                .flatMap(program -> fileKey(directory.resolve(program)));
     }
 
-    private static Stream<Object> key(Path file) {
+    private static Stream<Object> fileKey(Path file) {
         try {
             return Stream.ofNullable(
                     Files.readAttributes(file, BasicFileAttributes.class).fileKey());
@@ -181,15 +181,15 @@ public final class InstalledVersions {
         }
     }
 
-    private static void delete(Path folder) throws IOException {
+    private static void delete(Path directory) throws IOException {
         // First it gets a name by which nobody finds it half deleted.
-        var going = folder.resolveSibling(".going-" + folder.getFileName());
-        Files.move(folder, going, StandardCopyOption.ATOMIC_MOVE);
-        Directories.delete(going);
+        var renamed = directory.resolveSibling(".going-" + directory.getFileName());
+        Files.move(directory, renamed, StandardCopyOption.ATOMIC_MOVE);
+        Directories.delete(renamed);
     }
 
     /** What the first package ran from has links in its old places for as long as it is there. */
-    private void forgetOldPaths() throws IOException {
+    private void deleteDanglingLinks() throws IOException {
         try (var entries = Files.newDirectoryStream(home, Files::isSymbolicLink)) {
             for (var link : entries) {
                 if (Files.notExists(link)) {
@@ -199,9 +199,9 @@ public final class InstalledVersions {
         }
     }
 
-    private Path link(Which which) {
+    private Path pathOf(Link link) {
         return home.resolve(
-                switch (which) {
+                switch (link) {
                     case CURRENT -> "current";
                     case NEWEST -> "newest";
                     case PREVIOUS -> "previous";

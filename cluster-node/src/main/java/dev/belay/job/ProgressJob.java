@@ -19,21 +19,21 @@ public final class ProgressJob implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ProgressJob.class);
 
     /** The message of what it throws is shown to the user. */
-    public interface Work {
+    public interface Task {
         void run(ProgressJob job) throws IOException, InterruptedException;
     }
 
-    private final StepNews news = new StepNews();
-    private final AtomicBoolean isBegun = new AtomicBoolean();
+    private final ProgressStream stream = new ProgressStream();
+    private final AtomicBoolean isStarted = new AtomicBoolean();
     private final CountDownLatch readOrClosed = new CountDownLatch(1);
     private final Runnable onFirstRead;
     private final Runnable onCancel;
     private volatile boolean isCanceled;
-    private boolean isCommitted;
+    private boolean isCancellationDisabled;
 
     /** Creates a job that begins with the first read. Canceling it interrupts its thread. */
-    public ProgressJob(String name, Work work) {
-        var thread = newThread(name, work);
+    public ProgressJob(String name, Task task) {
+        var thread = newThread(name, task);
         onFirstRead = thread::start;
         onCancel = thread::interrupt;
     }
@@ -49,71 +49,71 @@ public final class ProgressJob implements AutoCloseable {
         this.onCancel = onCancel;
     }
 
-    public ProgressJob start(String name, Work work) {
-        newThread(name, work).start();
+    public ProgressJob start(String name, Task task) {
+        newThread(name, task).start();
         return this;
     }
 
     /** Storage that hangs would block the carrier of a virtual thread. */
-    private Thread newThread(String name, Work work) {
-        return Thread.ofPlatform().daemon().name(name).unstarted(() -> run(work));
+    private Thread newThread(String name, Task task) {
+        return Thread.ofPlatform().daemon().name(name).unstarted(() -> run(task));
     }
 
-    private void run(Work work) {
+    private void run(Task task) {
         try {
-            work.run(this);
+            task.run(this);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         } catch (IOException | RuntimeException e) {
             log.info("{} failed: {}", Thread.currentThread().getName(), e.toString());
-            tell(Progress.failed(String.valueOf(Failures.unwrap(e).getMessage())));
+            send(ProgressLine.failed(String.valueOf(Failures.unwrap(e).getMessage())));
         } finally {
             Thread.interrupted();
-            news.end();
+            stream.end();
         }
     }
 
     /** Reports progress, and ends the work if it was canceled. */
-    public void percent(int percent) {
-        requireWanted();
-        news.percent(percent);
+    public void reportPercent(int percent) {
+        throwIfCanceled();
+        stream.reportPercent(percent);
     }
 
-    /** Like {@link #percent}, in bytes. May be called for every block. */
-    public void bytes(long done, long total) {
-        requireWanted();
-        news.bytes(done, total);
+    /** Like {@link #reportPercent}, in bytes. May be called for every block. */
+    public void reportBytes(long done, long total) {
+        throwIfCanceled();
+        stream.reportBytes(done, total);
     }
 
     /** Reports what the work waits for, and ends it if it was canceled. */
-    public void waitingFor(String what) {
-        requireWanted();
-        news.waitingFor(what);
+    public void reportWaiting(String activity) {
+        throwIfCanceled();
+        stream.reportWaiting(activity);
     }
 
-    private void requireWanted() {
+    private void throwIfCanceled() {
         if (isCanceled) {
             throw new CancellationException("Canceled.");
         }
     }
 
     /** Ends the work if it was canceled. Otherwise it runs to its end from here on. */
-    public synchronized void ignoreCancel() {
-        requireWanted();
-        isCommitted = true;
+    public synchronized void disableCancellation() {
+        throwIfCanceled();
+        isCancellationDisabled = true;
     }
 
     public boolean isCanceled() {
         return isCanceled;
     }
 
-    public void tell(Progress update) {
-        news.tell(update);
+    public void send(ProgressLine update) {
+        stream.send(update);
     }
 
     /** Returns a reporter that never throws, for work that checks for cancellation itself. */
-    public StepNews news() {
-        return news;
+    public ProgressStream reporter() {
+        return stream;
     }
 
     /** Returns false if the job is neither read nor closed in time. */
@@ -122,23 +122,23 @@ public final class ProgressJob implements AutoCloseable {
     }
 
     /** Returns the updates, for one reader. When the stream ends, the job is closed. */
-    public Source<Progress, ?> progress() {
+    public Source<ProgressLine, ?> updates() {
         return Source.unfoldResourceAsync(
                 () -> CompletableFuture.completedFuture(this),
-                _ -> CompletableFuture.supplyAsync(this::next, Thread::startVirtualThread),
+                _ -> CompletableFuture.supplyAsync(this::nextUpdate, Thread::startVirtualThread),
                 _ -> {
                     close();
                     return CompletableFuture.completedFuture(Done.getInstance());
                 });
     }
 
-    Optional<Progress> next() {
-        if (!isBegun.getAndSet(true)) {
+    Optional<ProgressLine> nextUpdate() {
+        if (!isStarted.getAndSet(true)) {
             onFirstRead.run();
             readOrClosed.countDown();
         }
         try {
-            return news.next();
+            return stream.nextUpdate();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IllegalStateException("Interrupted while waiting for progress", e);
@@ -146,7 +146,7 @@ public final class ProgressJob implements AutoCloseable {
     }
 
     private synchronized boolean tryCancel() {
-        isCanceled = !isCommitted;
+        isCanceled = !isCancellationDisabled;
         return isCanceled;
     }
 
@@ -156,6 +156,6 @@ public final class ProgressJob implements AutoCloseable {
             onCancel.run();
         }
         readOrClosed.countDown();
-        news.end();
+        stream.end();
     }
 }

@@ -9,13 +9,13 @@ import org.jspecify.annotations.Nullable;
  * found the next one.
  */
 final class BootRegistration {
-    private final Duration timeToJoin;
-    private long generation;
-    private @Nullable Duration usedUpAt;
+    private final Duration joinTimeout;
+    private long lastSeenGeneration;
+    private @Nullable Duration generationChangedAt;
 
-    BootRegistration(long generation, Duration timeToJoin) {
-        this.generation = generation;
-        this.timeToJoin = timeToJoin;
+    BootRegistration(long lastSeenGeneration, Duration joinTimeout) {
+        this.lastSeenGeneration = lastSeenGeneration;
+        this.joinTimeout = joinTimeout;
     }
 
     /**
@@ -24,14 +24,14 @@ final class BootRegistration {
      * @param now on a monotonic clock
      */
     boolean isDueAgain(long newestGeneration, Duration now) {
-        if (newestGeneration != generation) {
-            generation = newestGeneration;
-            usedUpAt = now;
+        if (newestGeneration != lastSeenGeneration) {
+            lastSeenGeneration = newestGeneration;
+            generationChangedAt = now;
         }
-        if (usedUpAt == null || now.minus(usedUpAt).compareTo(timeToJoin) < 0) {
+        if (generationChangedAt == null || now.minus(generationChangedAt).compareTo(joinTimeout) < 0) {
             return false;
         }
-        usedUpAt = null;
+        generationChangedAt = null;
         return true;
     }
 }

@@ -28,39 +28,39 @@ import org.slf4j.LoggerFactory;
  */
 final class ClusterJoiner {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterJoiner.class);
-    private static final Duration BETWEEN_TRIES = Duration.ofMillis(300);
-    private static final Duration FOUNDING = Duration.ofSeconds(1);
+    private static final Duration RETRY_INTERVAL = Duration.ofMillis(300);
+    private static final Duration FOUNDING_TIMEOUT = Duration.ofSeconds(1);
 
     /** Generous, because giving up on a founder that is only slow makes it restart. */
-    private static final int LOOKS_FOR_FOUNDER = 3;
+    private static final int JOIN_TIMEOUT_FACTOR = 3;
 
     private final ActorSystem<?> system;
-    private final NodeDirectory directory;
+    private final NodeDirectory nodeDirectory;
     private final ClusterFormation formation;
-    private final Duration look;
-    private final BooleanSupplier hearsQuorum;
-    private final Runnable startAnew;
-    private UUID run = UUID.randomUUID();
+    private final Duration discoveryTimeout;
+    private final BooleanSupplier hasQuorum;
+    private final Runnable restartProcess;
+    private UUID bootRecordId = UUID.randomUUID();
     private volatile long generation = -1;
-    private String reason = "";
+    private String lastWaitReason = "";
 
     /**
-     * @param hearsQuorum whether the journal has one for this node
-     * @param startAnew ends this process at once, to join another cluster
+     * @param hasQuorum whether the journal has one for this node
+     * @param restartProcess ends this process at once, to join another cluster
      */
     ClusterJoiner(
             ActorSystem<?> system,
-            NodeDirectory directory,
+            NodeDirectory nodeDirectory,
             ClusterFormation formation,
-            Duration look,
-            BooleanSupplier hearsQuorum,
-            Runnable startAnew) {
+            Duration discoveryTimeout,
+            BooleanSupplier hasQuorum,
+            Runnable restartProcess) {
         this.system = system;
-        this.directory = directory;
+        this.nodeDirectory = nodeDirectory;
         this.formation = formation;
-        this.look = look;
-        this.hearsQuorum = hearsQuorum;
-        this.startAnew = startAnew;
+        this.discoveryTimeout = discoveryTimeout;
+        this.hasQuorum = hasQuorum;
+        this.restartProcess = restartProcess;
     }
 
     void start() {
@@ -80,15 +80,15 @@ final class ClusterJoiner {
         try {
             var registration =
                     new BootRegistration(
-                            formation.newestGeneration(), look.multipliedBy(LOOKS_FOR_FOUNDER));
-            register();
+                            formation.newestGeneration(), discoveryTimeout.multipliedBy(JOIN_TIMEOUT_FACTOR));
+            recordBoot();
             // Without itself in the list a node never founds a cluster on its own account.
-            Cluster.get(system).manager().tell(new JoinSeedNodes(others()));
-            var lookUntil = TimeMark.after(look);
-            var left = new LeftBehind();
+            Cluster.get(system).manager().tell(new JoinSeedNodes(seedNodes()));
+            var discoveryDeadline = TimeMark.after(discoveryTimeout);
+            var detector = new ExclusionDetector();
             while (!isMember()) {
                 // The one that took this node in may have gone before it made it a member.
-                if (isJoining() && leavesIf(left)) {
+                if (isJoining() && restartIfExcluded(detector)) {
                     return;
                 }
                 if (!isJoining()
@@ -99,74 +99,74 @@ final class ClusterJoiner {
                     LOG.info(
                             "no member of cluster generation {} is responding; registering again",
                             formation.newestGeneration());
-                    run = UUID.randomUUID();
-                    register();
+                    bootRecordId = UUID.randomUUID();
+                    recordBoot();
                 }
                 // Where every voter booted anew there is nothing to look for.
-                askToFound(!lookUntil.hasPassed());
-                awaitMembership(BETWEEN_TRIES);
+                requestFounding(!discoveryDeadline.hasPassed());
+                awaitMembership(RETRY_INTERVAL);
             }
-            insist(() ->
+            retryUntilSuccessful(() ->
                     formation
-                            .joined(directory.self(), run)
+                            .recordJoin(nodeDirectory.self(), bootRecordId)
                             .toCompletableFuture()
                             .get(5, TimeUnit.SECONDS));
             awaitGeneration();
             LOG.info("joined the cluster, generation {}", generation);
-            watchGeneration();
+            monitorMembership();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
-    private void register() throws InterruptedException {
-        insist(() ->
+    private void recordBoot() throws InterruptedException {
+        retryUntilSuccessful(() ->
                 formation
-                        .booted(directory.self(), run)
+                        .recordBoot(nodeDirectory.self(), bootRecordId)
                         .toCompletableFuture()
                         .get(5, TimeUnit.SECONDS));
     }
 
-    private void awaitMembership(Duration atMost) throws InterruptedException {
-        var deadline = TimeMark.after(atMost);
+    private void awaitMembership(Duration timeout) throws InterruptedException {
+        var deadline = TimeMark.after(timeout);
         while (!isMember() && !deadline.hasPassed()) {
             Thread.sleep(50);
         }
     }
 
-    private void askToFound(boolean all) throws InterruptedException {
+    private void requestFounding(boolean requireAllVoters) throws InterruptedException {
         try {
-            var answer =
+            var result =
                     formation
-                            .found(directory.self(), run, all)
+                            .requestFounding(nodeDirectory.self(), bootRecordId, requireAllVoters)
                             .toCompletableFuture()
                             .get(5, TimeUnit.SECONDS);
-            switch (answer) {
-                case ClusterFormation.Answer.Granted(var granted) -> {
-                    LOG.info("no running cluster found; forming generation {}", granted);
-                    generation = granted;
-                    Cluster.get(system).manager().tell(new Join(address(directory.selfNode())));
-                    awaitMembership(FOUNDING);
+            switch (result) {
+                case ClusterFormation.FoundingResult.Granted(var newGeneration) -> {
+                    LOG.info("no running cluster found; forming generation {}", newGeneration);
+                    generation = newGeneration;
+                    Cluster.get(system).manager().tell(new Join(address(nodeDirectory.selfNode())));
+                    awaitMembership(FOUNDING_TIMEOUT);
                 }
-                case ClusterFormation.Answer.Refused(var why) ->
-                        say("not in a cluster yet and cannot form one: " + why);
+                case ClusterFormation.FoundingResult.Refused(var reason) ->
+                        logWaitReasonIfChanged("not in a cluster yet and cannot form one: " + reason);
             }
         } catch (ExecutionException | TimeoutException _) {
-            say(forWhom());
+            logWaitReasonIfChanged(quorumWaitMessage());
         }
     }
 
     /** Says for what this node waits. It asks again and again, and says it once. */
-    private void say(String why) {
-        if (!why.equals(reason)) {
-            LOG.info(why);
+    private void logWaitReasonIfChanged(String reason) {
+        if (!reason.equals(lastWaitReason)) {
+            LOG.info(reason);
         }
-        reason = why;
+        lastWaitReason = reason;
     }
 
-    private String forWhom() {
+    private String quorumWaitMessage() {
         var voters =
-                directory.nodes().stream()
+                nodeDirectory.nodes().stream()
                         .filter(NodeDirectory.Node::voter)
                         .map(node -> node.name().value())
                         .toList();
@@ -180,7 +180,7 @@ final class ClusterJoiner {
      */
     private void awaitGeneration() throws InterruptedException {
         while (formation.newestGeneration() == 0) {
-            Thread.sleep(BETWEEN_TRIES);
+            Thread.sleep(RETRY_INTERVAL);
         }
         generation = Math.max(generation, formation.newestGeneration());
     }
@@ -189,8 +189,8 @@ final class ClusterJoiner {
      * A younger cluster exists: this one was left behind by a majority. There is nobody to take
      * leave of, and what runs here waits for the next process.
      */
-    private void watchGeneration() throws InterruptedException {
-        var left = new LeftBehind();
+    private void monitorMembership() throws InterruptedException {
+        var detector = new ExclusionDetector();
         while (true) {
             Thread.sleep(1000);
             if (formation.newestGeneration() > generation) {
@@ -198,28 +198,28 @@ final class ClusterJoiner {
                         "cluster generation {} has superseded this node's generation {}; restarting to rejoin",
                         formation.newestGeneration(),
                         generation);
-                startAnew.run();
+                restartProcess.run();
                 return;
             }
-            if (leavesIf(left)) {
+            if (restartIfExcluded(detector)) {
                 return;
             }
         }
     }
 
-    private boolean leavesIf(LeftBehind left) {
-        boolean isLeft =
-                left.isSo(
-                        votersHere(),
-                        directory.nodes().stream().filter(NodeDirectory.Node::voter).count(),
-                        hearsQuorum.getAsBoolean(),
+    private boolean restartIfExcluded(ExclusionDetector detector) {
+        boolean isExcluded =
+                detector.isExcluded(
+                        votingMembers(),
+                        nodeDirectory.nodes().stream().filter(NodeDirectory.Node::voter).count(),
+                        hasQuorum.getAsBoolean(),
                         Duration.ofNanos(System.nanoTime()));
-        if (isLeft) {
+        if (isExcluded) {
             LOG.error(
                     "a majority of voters formed a cluster without this node; restarting to rejoin");
-            startAnew.run();
+            restartProcess.run();
         }
-        return isLeft;
+        return isExcluded;
     }
 
     /**
@@ -227,13 +227,13 @@ final class ClusterJoiner {
      * it. Pekko's list of the unreachable would not do, as it keeps what a node reported before it
      * ended.
      */
-    private List<LeftBehind.Fellow> votersHere() {
+    private List<ExclusionDetector.VotingMember> votingMembers() {
         var cluster = Cluster.get(system);
         var state = cluster.state();
         var self = cluster.selfMember().uniqueAddress();
-        var heard = org.apache.pekko.cluster.Cluster.get(system).readView().reachability();
+        var reachability = org.apache.pekko.cluster.Cluster.get(system).readView().reachability();
         var voters =
-                directory.nodes().stream()
+                nodeDirectory.nodes().stream()
                         .filter(NodeDirectory.Node::voter)
                         .map(this::address)
                         .collect(Collectors.toSet());
@@ -241,34 +241,34 @@ final class ClusterJoiner {
                 .filter(member -> member.status() != MemberStatus.down())
                 .filter(member -> voters.contains(member.address()))
                 .map(member ->
-                        new LeftBehind.Fellow(
-                                heard.isReachable(self, member.uniqueAddress()),
+                        new ExclusionDetector.VotingMember(
+                                reachability.isReachable(self, member.uniqueAddress()),
                                 state.getSeenBy().contains(member.address())))
                 .toList();
     }
 
     private interface Step {
-        void take() throws Exception;
+        void run() throws Exception;
     }
 
-    private void insist(Step step) throws InterruptedException {
+    private void retryUntilSuccessful(Step step) throws InterruptedException {
         while (true) {
             try {
-                step.take();
+                step.run();
                 return;
             } catch (InterruptedException e) {
                 throw e;
             } catch (Exception e) {
                 LOG.debug("cluster log is not accepting writes yet", e);
-                say(forWhom());
-                Thread.sleep(BETWEEN_TRIES);
+                logWaitReasonIfChanged(quorumWaitMessage());
+                Thread.sleep(RETRY_INTERVAL);
             }
         }
     }
 
-    private List<Address> others() {
-        return directory.nodes().stream()
-                .filter(node -> !node.name().equals(directory.self()))
+    private List<Address> seedNodes() {
+        return nodeDirectory.nodes().stream()
+                .filter(node -> !node.name().equals(nodeDirectory.self()))
                 .map(this::address)
                 .toList();
     }

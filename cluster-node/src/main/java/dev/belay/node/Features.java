@@ -1,8 +1,8 @@
 package dev.belay.node;
 
 import dev.belay.cluster.JournalFeed;
-import dev.belay.cluster.LeaseKeeper;
-import dev.belay.config.CannotStart;
+import dev.belay.cluster.LeaseRenewer;
+import dev.belay.config.NodeStartupException;
 import dev.belay.config.Manual;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
@@ -23,7 +23,7 @@ import dev.belay.feature.server.ServerFeature;
 import dev.belay.feature.status.StatusFeature;
 import dev.belay.feature.upgrade.UpgradeFeature;
 import dev.belay.feature.vm.VmFeature;
-import dev.belay.foreign.disk.Staging;
+import dev.belay.foreign.disk.ImportStagingArea;
 import dev.belay.http.Endpoint;
 import dev.belay.http.HttpApi;
 import dev.belay.http.HttpServer;
@@ -46,95 +46,95 @@ final class Features {
 
     private final NodeContext node;
     private final AccountCache accounts;
-    private final Consumer<PeriodicTask> run;
-    private final List<Feature> all = new ArrayList<>();
+    private final Consumer<PeriodicTask> taskRunner;
+    private final List<Feature> features = new ArrayList<>();
 
     /**
      * Parts of the node that only one feature needs.
      *
-     * @param hasAccounts is told every second whether the cluster has accounts
-     * @param rememberVersion notes the cluster version in the data directory
+     * @param accountsListener is told every second whether the cluster has accounts
+     * @param recordVersion notes the cluster version in the data directory
      */
-    record Parts(
+    record Dependencies(
             JournalFeed feed,
-            Optional<LeaseKeeper> lease,
+            Optional<LeaseRenewer> leaseRenewer,
             Tunnel tunnel,
-            DrillRunner.Servers drills,
-            Optional<BulkQueue> bulk,
-            Consumer<Boolean> hasAccounts,
-            IntConsumer rememberVersion,
-            Runnable restart,
-            Runnable leave) {}
+            DrillRunner.DrillActorGateway drills,
+            Optional<BulkQueue> bulkQueue,
+            Consumer<Boolean> accountsListener,
+            IntConsumer recordVersion,
+            Runnable restartNode,
+            Runnable leaveCluster) {}
 
-    private Features(NodeContext node, AccountCache accounts, Consumer<PeriodicTask> run) {
+    private Features(NodeContext node, AccountCache accounts, Consumer<PeriodicTask> taskRunner) {
         this.node = node;
         this.accounts = accounts;
-        this.run = run;
+        this.taskRunner = taskRunner;
     }
 
     /**
-     * @param run starts a task, and stops it with the node
+     * @param taskRunner starts a task, and stops it with the node
      */
-    static void start(NodeContext node, Parts parts, Consumer<PeriodicTask> run) {
+    static void start(NodeContext node, Dependencies dependencies, Consumer<PeriodicTask> taskRunner) {
         var accounts =
                 new AccountCache(
                         node,
                         () ->
-                                NodeGuardian.shardAccounts(
-                                        node.system(), node.settings().directory()),
-                        parts.hasAccounts());
-        new Features(node, accounts, run).start(parts);
+                                NodeGuardian.initAccountsRegion(
+                                        node.system(), node.settings().nodeDirectory()),
+                        dependencies.accountsListener());
+        new Features(node, accounts, taskRunner).start(dependencies);
     }
 
-    private void start(Parts parts) {
-        add(UpgradeFeature.of(node, parts.rememberVersion()));
-        add(MembershipFeature.of(node, parts.restart(), parts.leave()));
+    private void start(Dependencies dependencies) {
+        add(UpgradeFeature.of(node, dependencies.recordVersion()));
+        add(MembershipFeature.of(node, dependencies.restartNode(), dependencies.leaveCluster()));
         add(AccessFeature.of(node, accounts));
-        add(EncryptionFeature.of(node, parts.tunnel()));
+        add(EncryptionFeature.of(node, dependencies.tunnel()));
         add(ImageFeature.of(node));
         add(new Feature(VmFeature::resources));
-        var staging = parts.bulk().map(bulk -> new Staging(node.settings(), bulk));
+        var staging = dependencies.bulkQueue().map(bulkQueue -> new ImportStagingArea(node.settings(), bulkQueue));
         add(ImportFeature.of(node, staging));
         add(AdoptionFeature.of(node, staging));
         add(ServerFeature.of(node));
-        add(StatusFeature.of(node, parts.feed(), parts.lease()));
-        add(DrillFeature.of(node, parts.drills()));
+        add(StatusFeature.of(node, dependencies.feed(), dependencies.leaseRenewer()));
+        add(DrillFeature.of(node, dependencies.drills()));
         add(BackupFeature.of(node));
-        var configured = RemoteEndpoint.named(node.settings());
-        add(AlertFeature.of(node, configured, this::allowsRemoteLogin));
+        var configuredEndpoint = RemoteEndpoint.resolve(node.settings());
+        add(AlertFeature.of(node, configuredEndpoint, this::allowsRemoteLogin));
         var endpoint =
                 node.settings()
-                        .roster()
-                        .flatMap(_ -> MembershipFeature.openJoinPort(node, configured))
-                        .map(configured::withJoinPort)
-                        .orElse(configured);
+                        .savedMembers()
+                        .flatMap(_ -> MembershipFeature.openJoinPort(node, configuredEndpoint))
+                        .map(configuredEndpoint::withJoinPortFingerprint)
+                        .orElse(configuredEndpoint);
         serve(endpoint);
-        endpoint.outside()
-                .ifPresent(outside ->
-                        run.accept(
-                                RemoteEndpoint.keep(
+        endpoint.remoteEndpoint()
+                .ifPresent(remote ->
+                        taskRunner.accept(
+                                RemoteEndpoint.createTask(
                                         node.system(),
-                                        outside,
-                                        this::api,
+                                        remote,
+                                        this::route,
                                         this::allowsRemoteLogin)));
     }
 
     private boolean allowsRemoteLogin() {
-        return accounts.accounts().areUsed() || node.settings().isOn("http.remote");
+        return accounts.accounts().requiresAuthentication() || node.settings().isEnabled("http.remote");
     }
 
     /**
      * Starts the tasks at once, because forming a cluster waits for those of the first features.
      */
     private void add(Feature feature) {
-        all.add(feature);
-        feature.tasks().forEach(run);
+        features.add(feature);
+        feature.tasks().forEach(taskRunner);
     }
 
-    private Route api(Endpoint endpoint) {
-        var api = node.api(endpoint);
+    private Route route(Endpoint endpoint) {
+        var api = node.apiContext(endpoint);
         return HttpApi.create(
-                all.stream().flatMap(feature -> feature.resources().apply(api).stream()).toList(),
+                features.stream().flatMap(feature -> feature.resources().apply(api).stream()).toList(),
                 new AccessControl(api, accounts));
     }
 
@@ -143,17 +143,17 @@ final class Features {
                 "%s://%s:%d/api/v1"
                         .formatted(endpoint.scheme(), endpoint.address(), endpoint.port());
         try {
-            HttpServer.start(node.system(), endpoint, api(endpoint)).toCompletableFuture().get();
+            HttpServer.start(node.system(), endpoint, route(endpoint)).toCompletableFuture().get();
             LOG.info("API listening on {}", url);
-            if (endpoint.isOpenToAll() && !accounts.accounts().areUsed()) {
+            if (endpoint.isOpenToAll() && !accounts.accounts().requiresAuthentication()) {
                 LOG.warn(
                         "NO AUTHENTICATION: {} requires no authentication, so anyone who can reach it can stop and delete every VM. Set belay.http.token-file (see {}), or block remote access to this port",
                         url,
-                        Manual.page("configuration.md"));
+                        Manual.pagePath("configuration.md"));
             }
         } catch (ExecutionException e) {
             node.system().terminate();
-            throw new CannotStart(
+            throw new NodeStartupException(
                     "Cannot start the API on %s:%d: %s"
                             .formatted(
                                     endpoint.address(),

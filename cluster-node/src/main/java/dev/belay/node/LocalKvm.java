@@ -10,18 +10,18 @@ public final class LocalKvm {
     private LocalKvm() {}
 
     /** Returns why it cannot run the test guest with the launcher's QEMU, as a clause. Blocks. */
-    public static Optional<String> failure() {
-        if (!KvmCheck.deviceOpens()) {
+    public static Optional<String> findFailure() {
+        if (!KvmCheck.canOpenDevice()) {
             return Optional.of(
                     Files.exists(KvmCheck.DEVICE)
                             ? "/dev/kvm cannot be opened"
                             : "/dev/kvm is missing");
         }
         var qemu =
-                QemuSettings.program(
+                QemuSettings.findProgram(
                         System.getenv().getOrDefault("BELAY_QEMU", ""), "qemu-system-x86_64");
-        return KvmCheck.with(qemu)
-                .map(KvmCheck::failure)
+        return KvmCheck.of(qemu)
+                .map(KvmCheck::findFailure)
                 .orElse(Optional.of("QEMU or the test guest is missing"));
     }
 }

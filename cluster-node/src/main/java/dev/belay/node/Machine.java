@@ -1,7 +1,7 @@
 package dev.belay.node;
 
 import dev.belay.cluster.NodeDirectory;
-import dev.belay.cluster.QemusOfOthers;
+import dev.belay.cluster.PeerQemuBuildsPoller;
 import dev.belay.config.NodeSettings;
 import dev.belay.model.ServerName;
 import dev.belay.qemu.QemuHypervisor;
@@ -19,21 +19,21 @@ import java.util.function.Supplier;
  *
  * @param uplinks begins to look at them; asked once
  */
-public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks, BulkQueue bulk) {
+public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks, BulkQueue bulkQueue) {
     /** Creates a machine whose hypervisor queues no work of its own. */
     public Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks) {
         this(hypervisor, uplinks, new BulkQueue());
     }
 
     /** QEMU and the kernel. */
-    static Machine real(NodeSettings settings) {
-        var others = new QemusOfOthers(settings.directory(), settings.lifelines().node());
-        others.task().start();
-        var qemu =
+    static Machine create(NodeSettings settings) {
+        var peerBuildsPoller = new PeerQemuBuildsPoller(settings.nodeDirectory(), settings.livenessPorts().node());
+        peerBuildsPoller.task().start();
+        var hypervisor =
                 new QemuHypervisor(
-                        withNumericAddress(settings.qemu()), others, DataFolder::neededVersion);
+                        withNumericAddress(settings.qemu()), peerBuildsPoller, DataDirectory::requiredVersion);
         return new Machine(
-                qemu.ports(),
+                hypervisor.asHypervisor(),
                 () ->
                         new KernelUplinks(
                                 new KernelUplinks.Settings(
@@ -43,24 +43,24 @@ public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks, BulkQueu
                                         settings.uplinks(),
                                         settings.gateways(),
                                         name -> address(settings, name),
-                                        settings.number("detour.port"),
-                                        settings.isOn("detour.allowed")),
-                                qemu::announce,
+                                        settings.intValue("detour.port"),
+                                        settings.isEnabled("detour.allowed")),
+                                hypervisor::announceGuests,
                                 Thread.ofPlatform().daemon().name("uplinks").factory()),
-                qemu.bulk());
+                hypervisor.bulkQueue());
     }
 
     /** A confined QEMU cannot resolve names. */
-    private static QemuSettings withNumericAddress(QemuSettings qemu) {
-        var address = qemu.nbdAddress();
+    private static QemuSettings withNumericAddress(QemuSettings qemuSettings) {
+        var address = qemuSettings.nbdAddress();
         return address.contains(":")
-                ? qemu
-                : QemuSettingsBuilder.builder(qemu)
-                        .nbdAddress(OwnTunnel.numeric(address).orElse(address))
+                ? qemuSettings
+                : QemuSettingsBuilder.builder(qemuSettings)
+                        .nbdAddress(LocalTunnel.resolve(address).orElse(address))
                         .build();
     }
 
     private static String address(NodeSettings settings, ServerName server) {
-        return settings.directory().node(server).map(NodeDirectory.Node::address).orElse("");
+        return settings.nodeDirectory().node(server).map(NodeDirectory.Node::address).orElse("");
     }
 }

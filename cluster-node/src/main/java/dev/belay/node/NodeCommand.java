@@ -1,7 +1,7 @@
 package dev.belay.node;
 
-import dev.belay.config.BadConfiguration;
-import dev.belay.config.CannotStart;
+import dev.belay.config.InvalidConfigException;
+import dev.belay.config.NodeStartupException;
 import dev.belay.config.Manual;
 import dev.belay.config.NodeSettings;
 import java.nio.file.Path;
@@ -22,47 +22,47 @@ import picocli.CommandLine.Option;
             "5 evicted from the cluster or lost quorum (restart the node)."
         })
 public final class NodeCommand implements Callable<Integer> {
-    public static final String USUAL_CONFIG = "/etc/belay/belay.conf";
+    public static final String DEFAULT_CONFIG = "/etc/belay/belay.conf";
 
-    private static final int FAILED = 1;
+    private static final int EXIT_FAILURE = 1;
 
     /** EX_CONFIG of sysexits.h. A supervisor need not try again: only an edit helps. */
-    private static final int BAD_CONFIGURATION = 78;
+    private static final int EXIT_INVALID_CONFIG = 78;
 
     @Option(
             names = {"-c", "--config"},
             paramLabel = "FILE",
-            defaultValue = USUAL_CONFIG,
+            defaultValue = DEFAULT_CONFIG,
             description =
                     "Node configuration file; default: ${DEFAULT-VALUE}. For all settings, see ${sys:belay.docs:-docs}/configuration.md")
-    private Path config = Path.of(USUAL_CONFIG);
+    private Path configFile = Path.of(DEFAULT_CONFIG);
 
     @Override
     public Integer call() {
-        return run(config);
+        return run(configFile);
     }
 
     /** Runs the node until it ends; the exit code. */
-    public static int run(Path config) {
+    public static int run(Path configFile) {
         // gRPC's own way to log is to standard error, by the thread that has something to say.
         SLF4JBridgeHandler.removeHandlersForRootLogger();
         SLF4JBridgeHandler.install();
         try {
-            RunningNode.start(NodeSettings.load(config)).awaitEnd();
+            RunningNode.start(NodeSettings.load(configFile)).awaitTermination();
             return 0;
-        } catch (BadConfiguration e) {
+        } catch (InvalidConfigException e) {
             System.err.println("belay node: " + e.getMessage());
             System.err.println(
-                    "For all settings, see %s.".formatted(Manual.page("configuration.md")));
-            return e.mayPass() ? FAILED : BAD_CONFIGURATION;
-        } catch (CannotStart e) {
+                    "For all settings, see %s.".formatted(Manual.pagePath("configuration.md")));
+            return e.isTransient() ? EXIT_FAILURE : EXIT_INVALID_CONFIG;
+        } catch (NodeStartupException e) {
             System.err.println("belay node: " + e.getMessage());
-            return FAILED;
+            return EXIT_FAILURE;
         } catch (RuntimeException | Error e) {
             // Nobody else would say it: the journal has made itself the handler of such ends.
             System.err.println("belay node: Unexpected error during startup:");
             e.printStackTrace();
-            return FAILED;
+            return EXIT_FAILURE;
         }
     }
 }

@@ -1,12 +1,12 @@
 package dev.belay.node;
 
 import dev.belay.admin.AdminActor;
-import dev.belay.cluster.ArbiterAllocation;
-import dev.belay.cluster.ArbiterAllocation.Subject;
+import dev.belay.cluster.CoordinatorAllocationStrategy;
+import dev.belay.cluster.CoordinatorAllocationStrategy.EntityInfo;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.DisarmCountdown;
-import dev.belay.cluster.LeaseKeeper;
-import dev.belay.cluster.Membership;
+import dev.belay.cluster.LeaseRenewer;
+import dev.belay.cluster.ServerFailureDetector;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeVersions;
 import dev.belay.cluster.Singletons;
@@ -23,11 +23,11 @@ import dev.belay.persistence.kryo.KryoSerializer;
 import dev.belay.persistence.raft.JournalExtension;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.network.KernelIsolation;
-import dev.belay.replica.FloorFiles;
+import dev.belay.replica.EpochFloorStore;
 import dev.belay.replica.Hypervisor;
 import dev.belay.replica.PairHeartbeats;
 import dev.belay.replica.ReplicaStatus;
-import dev.belay.server.DetourActor;
+import dev.belay.server.UplinkFailoverActor;
 import dev.belay.server.DrillActor;
 import dev.belay.server.FenceAgent;
 import dev.belay.server.IncarnationFile;
@@ -63,16 +63,16 @@ final class NodeGuardian {
     enum Message {}
 
     /** What a server has and a witness has not. */
-    record ServerParts(
+    record ServerComponents(
             Hypervisor hypervisor,
-            CompletionStage<List<ReplicaStatus>> found,
-            LeaseKeeper lease,
-            IncarnationFile file,
-            FloorFiles floors,
+            CompletionStage<List<ReplicaStatus>> existingReplicas,
+            LeaseRenewer leaseRenewer,
+            IncarnationFile incarnationFile,
+            EpochFloorStore epochFloors,
             Uplinks uplinks,
-            BulkQueue bulk) {}
+            BulkQueue bulkQueue) {}
 
-    private static final Duration LOOK_AT_UPLINKS = Duration.ofSeconds(1);
+    private static final Duration UPLINK_POLL_INTERVAL = Duration.ofSeconds(1);
 
     /** How the rest of the node reaches the actors. */
     record Actors(Wiring wiring, ActorRef<AdminActor.Command> admin, NodeVersions versions) {}
@@ -80,80 +80,80 @@ final class NodeGuardian {
     private NodeGuardian() {}
 
     /**
-     * @param wired completed as soon as the actors are there
+     * @param actorsStarted completed as soon as the actors are there
      */
     static Behavior<Message> create(
             NodeSettings settings,
             ClusterModel model,
             FenceAgent fenceAgent,
-            DisarmCountdown disarm,
-            Optional<ServerParts> server,
-            CompletableFuture<Actors> wired) {
+            DisarmCountdown disarmCountdown,
+            Optional<ServerComponents> serverComponents,
+            CompletableFuture<Actors> actorsStarted) {
         return Behaviors.setup(context -> {
-            var membership =
+            var failureDetector =
                     context.spawn(
-                            Membership.create(
-                                    settings.directory(),
-                                    settings.membership(),
-                                    settings.freezeWindow(),
-                                    settings.lifelines(),
+                            ServerFailureDetector.create(
+                                    settings.nodeDirectory(),
+                                    settings.livenessTimeouts(),
+                                    settings.simultaneousFailureWindow(),
+                                    settings.livenessPorts(),
                                     model),
                             "membership");
             var wiring =
                     new Wiring(
                             context.getSystem(),
-                            settings.directory(),
+                            settings.nodeDirectory(),
                             model,
-                            settings.leaseTerms().proofWait(),
+                            settings.leaseTerms().expiryWait(),
                             settings.duration("calm.cool-down"),
                             fenceAgent,
                             settings.fenceAfterSilence(),
-                            membership,
+                            failureDetector,
                             JournalExtension.get(context.getSystem()).journal()::version);
-            shard(context, settings, model, wiring, disarm);
-            server.ifPresent(parts -> {
-                spawnServer(context, settings, wiring, parts);
-                spawnDetours(context, settings, wiring, parts.uplinks());
+            initSharding(context, settings, model, wiring, disarmCountdown);
+            serverComponents.ifPresent(components -> {
+                spawnServer(context, settings, wiring, components);
+                spawnUplinkFailover(context, settings, wiring, components.uplinks());
                 context.spawn(
                         DrillActor.create(
-                                new KernelIsolation(() -> addressesOfOthers(settings.directory()))),
+                                new KernelIsolation(() -> otherNodeAddresses(settings.nodeDirectory()))),
                         DrillActor.ACTOR_NAME);
             });
             var system = context.getSystem();
             var versions =
                     new NodeVersions(
                             system,
-                            settings.directory(),
+                            settings.nodeDirectory(),
                             JournalExtension.get(system).journal()::version);
             var admin =
                     context.spawn(
                             AdminActor.create(
                                     versions,
-                                    input -> KryoSerializer.codec(system).needed(input),
+                                    input -> KryoSerializer.codec(system).requiredVersion(input),
                                     wiring::tellServer),
                             "admin");
-            wired.complete(new Actors(wiring, admin, versions));
+            actorsStarted.complete(new Actors(wiring, admin, versions));
             return Behaviors.empty();
         });
     }
 
-    private static List<String> addressesOfOthers(NodeDirectory directory) {
-        return directory.nodes().stream()
-                .filter(node -> !node.name().equals(directory.self()))
-                .map(node -> HostAddress.alone(node.address()))
+    private static List<String> otherNodeAddresses(NodeDirectory nodeDirectory) {
+        return nodeDirectory.nodes().stream()
+                .filter(node -> !node.name().equals(nodeDirectory.self()))
+                .map(node -> HostAddress.withoutBrackets(node.address()))
                 .toList();
     }
 
-    private static void shard(
+    private static void initSharding(
             ActorContext<Message> context,
             NodeSettings settings,
             ClusterModel model,
             Wiring wiring,
-            DisarmCountdown disarm) {
+            DisarmCountdown disarmCountdown) {
         var sharding = ClusterSharding.get(context.getSystem());
-        var directory = settings.directory();
-        boolean isListed = settings.roster().isPresent();
-        var groups = new DeciderGroups(directory, model, isListed);
+        var nodeDirectory = settings.nodeDirectory();
+        boolean hasDynamicMembership = settings.savedMembers().isPresent();
+        var extractor = new VmShardExtractor(nodeDirectory, model, hasDynamicMembership);
         sharding.init(
                 Entity.of(
                                 VmEntity.KEY,
@@ -162,8 +162,8 @@ final class NodeGuardian {
                                                 new VmName(entity.getEntityId()),
                                                 wiring,
                                                 entity.getShard()))
-                        .withMessageExtractor(groups)
-                        .withAllocationStrategy(new ArbiterAllocation(directory, groups::subject))
+                        .withMessageExtractor(extractor)
+                        .withAllocationStrategy(new CoordinatorAllocationStrategy(nodeDirectory, extractor::shardInfo))
                         .withSettings(
                                 ClusterShardingSettings.create(context.getSystem())
                                         // DeciderWatch does, and remembers no VM that is stopped.
@@ -175,25 +175,25 @@ final class NodeGuardian {
                                 entity ->
                                         ServerEntity.create(
                                                 new ServerName(entity.getEntityId()), wiring))
-                        .withMessageExtractor(new OneShardEach<>())
+                        .withMessageExtractor(new ShardPerEntityExtractor<>())
                         .withAllocationStrategy(
-                                new ArbiterAllocation(
-                                        directory, id -> subjectServer(model, new ServerName(id))))
+                                new CoordinatorAllocationStrategy(
+                                        nodeDirectory, id -> serverEntityInfo(model, new ServerName(id))))
                         .withRole("voter"));
-        shard(
+        initSingletonRegion(
                 context.getSystem(),
-                directory,
+                nodeDirectory,
                 Singletons.SHARED_REGION,
                 id ->
                         id.equals(ClusterEntity.ID)
-                                ? ClusterEntity.create(id, disarm::left)
-                                : singleton(id));
-        if (isListed) {
-            shard(
+                                ? ClusterEntity.create(id, disarmCountdown::remainingTime)
+                                : createSingletonEntity(id));
+        if (hasDynamicMembership) {
+            initSingletonRegion(
                     context.getSystem(),
-                    directory,
+                    nodeDirectory,
                     Singletons.MEMBERS.region(),
-                    NodeGuardian::singleton);
+                    NodeGuardian::createSingletonEntity);
         }
     }
 
@@ -201,44 +201,44 @@ final class NodeGuardian {
      * Hosts the accounts, too. Nodes of cluster version 1 cannot, so this waits until there are
      * none.
      */
-    static void shardAccounts(ActorSystem<?> system, NodeDirectory directory) {
-        shard(system, directory, Singletons.ACCOUNTS.region(), NodeGuardian::singleton);
+    static void initAccountsRegion(ActorSystem<?> system, NodeDirectory nodeDirectory) {
+        initSingletonRegion(system, nodeDirectory, Singletons.ACCOUNTS.region(), NodeGuardian::createSingletonEntity);
     }
 
-    private static void shard(
+    private static void initSingletonRegion(
             ActorSystem<?> system,
-            NodeDirectory directory,
+            NodeDirectory nodeDirectory,
             String region,
-            Function<String, Behavior<ClusterEntity.Message>> entities) {
+            Function<String, Behavior<ClusterEntity.Message>> behaviorFactory) {
         var _ =
                 ClusterSharding.get(system)
                         .init(
                                 Entity.of(
                                                 SingletonEntity.key(region),
-                                                entity -> entities.apply(entity.getEntityId()))
-                                        .withMessageExtractor(new OneShardEach<>())
+                                                entity -> behaviorFactory.apply(entity.getEntityId()))
+                                        .withMessageExtractor(new ShardPerEntityExtractor<>())
                                         .withAllocationStrategy(
-                                                new ArbiterAllocation(
-                                                        directory,
-                                                        _ -> new Subject(List.of(), true)))
+                                                new CoordinatorAllocationStrategy(
+                                                        nodeDirectory,
+                                                        _ -> new EntityInfo(List.of(), true)))
                                         .withRole("voter"));
     }
 
-    private static Behavior<ClusterEntity.Message> singleton(String id) {
+    private static Behavior<ClusterEntity.Message> createSingletonEntity(String id) {
         return SingletonEntity.create(
                 Singletons.ALL.stream()
-                        .filter(one -> one.id().equals(id))
+                        .filter(candidate -> candidate.id().equals(id))
                         .findFirst()
                         .orElseThrow());
     }
 
-    private static Subject subjectServer(ClusterModel model, ServerName name) {
-        return new Subject(
+    private static EntityInfo serverEntityInfo(ClusterModel model, ServerName name) {
+        return new EntityInfo(
                 List.of(name),
                 model.server(name)
                         .filter(state ->
                                 !(state instanceof ServerState.Fencing
-                                        || state instanceof ServerState.Doubted))
+                                        || state instanceof ServerState.Suspect))
                         .isPresent());
     }
 
@@ -246,24 +246,24 @@ final class NodeGuardian {
             ActorContext<Message> context,
             NodeSettings settings,
             Wiring wiring,
-            ServerParts parts) {
+            ServerComponents components) {
         var sharding = ClusterSharding.get(context.getSystem());
         var self = settings.self();
-        var node =
+        var serverNode =
                 context.spawn(
                         ServerNode.create(
-                                new ServerNode.Parts(
-                                        parts.hypervisor(),
-                                        parts.found(),
-                                        parts.lease(),
-                                        parts.file(),
-                                        parts.floors(),
+                                new ServerNode.Dependencies(
+                                        components.hypervisor(),
+                                        components.existingReplicas(),
+                                        components.leaseRenewer(),
+                                        components.incarnationFile(),
+                                        components.epochFloors(),
                                         settings.bootId(),
                                         settings.memoryMiB(),
-                                        settings.startsAtOnce(),
+                                        settings.maxConcurrentStarts(),
                                         settings.leaseTerms(),
                                         join ->
-                                                entity(
+                                                entityRef(
                                                                 sharding,
                                                                 ServerEntity.KEY,
                                                                 self.name().value())
@@ -271,76 +271,76 @@ final class NodeGuardian {
                                                                 new ServerEntity.Join(
                                                                         join,
                                                                         self.address(),
-                                                                        settings.changesTerms()
-                                                                                && !isHeld(parts))),
+                                                                        settings.shouldChangeLeaseTerms()
+                                                                                && !isAdmitted(components))),
                                         incarnation ->
-                                                entity(
+                                                entityRef(
                                                                 sharding,
                                                                 ServerEntity.KEY,
                                                                 self.name().value())
                                                         .tell(
-                                                                new ServerEntity.News(
-                                                                        new ServerInput.Leaves(
+                                                                new ServerEntity.DeliverInput(
+                                                                        new ServerInput.SignedOff(
                                                                                 incarnation))),
-                                        (vm, news) ->
-                                                entity(sharding, VmEntity.KEY, vm.value())
-                                                        .tell(new VmEntity.News(news)),
-                                        lost ->
+                                        (vm, input) ->
+                                                entityRef(sharding, VmEntity.KEY, vm.value())
+                                                        .tell(new VmEntity.DeliverInput(input)),
+                                        onPeerLost ->
                                                 PairHeartbeats.create(
-                                                        settings.silence(),
-                                                        parts.lease(),
-                                                        parts.hypervisor().pairs(),
-                                                        wiring::tellPairs,
-                                                        lost),
+                                                        settings.lockstepHeartbeatTimeout(),
+                                                        components.leaseRenewer(),
+                                                        components.hypervisor().pairs(),
+                                                        wiring::tellPairHeartbeats,
+                                                        onPeerLost),
                                         ServerHealth.create(
-                                                new ServerHealth.Parts(
-                                                        Sensors.of(settings, parts.uplinks()),
+                                                new ServerHealth.Dependencies(
+                                                        Sensors.of(settings, components.uplinks()),
                                                         settings.duration("calm.cool-down"),
                                                         wiring::failoverCandidates,
-                                                        parts.hypervisor().look()::recheck,
-                                                        told ->
-                                                                entity(
+                                                        components.hypervisor().inspector()::recheckEligibility,
+                                                        input ->
+                                                                entityRef(
                                                                                 sharding,
                                                                                 ServerEntity.KEY,
                                                                                 self.name().value())
                                                                         .tell(
                                                                                 new ServerEntity
-                                                                                        .News(
-                                                                                        told)))),
-                                        SystemState.isStopping())),
+                                                                                        .DeliverInput(
+                                                                                        input)))),
+                                        SystemState.isMachineShuttingDown())),
                         ServerNode.ACTOR_NAME,
                         DispatcherSelector.defaultDispatcher());
-        context.watch(node);
+        context.watch(serverNode);
     }
 
-    private static void spawnDetours(
+    private static void spawnUplinkFailover(
             ActorContext<Message> context, NodeSettings settings, Wiring wiring, Uplinks uplinks) {
         context.spawn(
-                DetourActor.create(
-                        new DetourActor.Parts(
+                UplinkFailoverActor.create(
+                        new UplinkFailoverActor.Dependencies(
                                 settings.self().name(),
                                 uplinks,
-                                wiring::helpers,
-                                wiring::tellDetours,
-                                LOOK_AT_UPLINKS,
+                                wiring::uplinkHelpers,
+                                wiring::tellUplinkFailover,
+                                UPLINK_POLL_INTERVAL,
                                 (int)
                                         settings.duration("detour.trust-after")
-                                                .dividedBy(LOOK_AT_UPLINKS))),
-                DetourActor.ACTOR_NAME);
+                                                .dividedBy(UPLINK_POLL_INTERVAL))),
+                UplinkFailoverActor.ACTOR_NAME);
     }
 
     /** Once admitted it asks for no change any more: two that do would never agree. */
-    private static boolean isHeld(ServerParts parts) {
-        return !parts.lease().held().equals(Incarnation.NONE);
+    private static boolean isAdmitted(ServerComponents components) {
+        return !components.leaseRenewer().heldIncarnation().equals(Incarnation.NONE);
     }
 
-    private static <M> org.apache.pekko.cluster.sharding.typed.javadsl.EntityRef<M> entity(
+    private static <M> org.apache.pekko.cluster.sharding.typed.javadsl.EntityRef<M> entityRef(
             ClusterSharding sharding, EntityTypeKey<M> key, String id) {
         return sharding.entityRefFor(key, id);
     }
 
     /** Each server is decided about where it is not itself (safety.md 25). */
-    private static final class OneShardEach<M>
+    private static final class ShardPerEntityExtractor<M>
             extends ShardingMessageExtractor<ShardingEnvelope<M>, M> {
         @Override
         public String entityId(ShardingEnvelope<M> envelope) {

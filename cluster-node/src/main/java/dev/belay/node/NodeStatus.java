@@ -4,23 +4,23 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.admin.Readiness;
 import dev.belay.cluster.ClusterModel;
-import dev.belay.cluster.LeaseKeeper;
+import dev.belay.cluster.LeaseRenewer;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeReport;
 import dev.belay.cluster.NodeVersions;
-import dev.belay.cluster.OpenEndpoints;
-import dev.belay.cluster.TimeOfOthers;
+import dev.belay.cluster.ApiExposureTracker;
+import dev.belay.cluster.PeerClockMonitor;
 import dev.belay.config.NodeSettings;
 import dev.belay.decision.Singleton;
-import dev.belay.decision.cluster.ClusterLife;
+import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.cluster.Votes;
+import dev.belay.decision.cluster.QuorumStatus;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.Concern;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.feature.Notices;
+import dev.belay.feature.StatusSources;
 import dev.belay.fencing.FenceAgentMonitor;
 import dev.belay.model.ServerName;
 import dev.belay.persistence.raft.RaftJournal;
@@ -33,13 +33,13 @@ record NodeStatus(
         NodeSettings settings,
         ClusterModel model,
         RaftJournal journal,
-        Arrival arrival,
-        Optional<LeaseKeeper> lease,
+        StartupProgress startup,
+        Optional<LeaseRenewer> leaseRenewer,
         NodeVersions versions,
-        TimeOfOthers time,
-        OpenEndpoints endpoints,
-        FenceAgentMonitor fenceAgents,
-        Notices sources)
+        PeerClockMonitor peerClocks,
+        ApiExposureTracker apiExposure,
+        FenceAgentMonitor fenceAgentMonitor,
+        StatusSources statusSources)
         implements ClusterReader {
     @Override
     public <S> S state(Singleton<?, ?, S> singleton) {
@@ -48,27 +48,27 @@ record NodeStatus(
 
     @Override
     public Optional<NodeReport> report(ServerName node) {
-        return sources.report(node);
+        return statusSources.report(node);
     }
 
     @Override
     public List<Concern> notices() {
-        return sources.all();
+        return statusSources.concerns();
     }
 
     @Override
     public int version() {
-        return versions.cluster();
+        return versions.clusterVersion();
     }
 
     @Override
-    public Optional<String> versionRefusal(int needed) {
-        return versions.refusal(needed);
+    public Optional<String> versionRefusal(int requiredVersion) {
+        return versions.refusalReason(requiredVersion);
     }
 
     @Override
-    public long changes() {
-        return model.changes();
+    public long changeCount() {
+        return model.changeCount();
     }
 
     @Override
@@ -78,72 +78,72 @@ record NodeStatus(
 
     @Override
     public List<NodeInfo> nodes() {
-        return settings.directory().nodes().stream()
-                .map(node -> info(node, model.server(node.name())))
+        return settings.nodeDirectory().nodes().stream()
+                .map(node -> nodeInfo(node, model.server(node.name())))
                 .toList();
     }
 
-    NodeInfo info(Node node, Optional<ServerState> state) {
-        boolean reachable = isReachable(node);
+    NodeInfo nodeInfo(Node node, Optional<ServerState> state) {
+        boolean isReachable = isReachable(node);
         return new NodeInfo(
                 node.name(),
                 node.role().name().toLowerCase(Locale.ROOT),
                 node.address(),
                 node.api(),
                 node.voter(),
-                reachable,
-                model.isOutOfReach(node.name()) && !reachable
+                isReachable,
+                model.hostsOnlyUnreachablePairs(node.name()) && !isReachable
                         ? "out-of-reach"
-                        : inOneWord(state, reachable),
+                        : statusLabel(state, isReachable),
                 state,
-                model.active().values().stream()
+                model.activeVms().values().stream()
                         .filter(vm ->
-                                Rights.right(vm)
-                                        .filter(right -> right.server().equals(node.name()))
+                                RunRights.current(vm)
+                                        .filter(runRight -> runRight.server().equals(node.name()))
                                         .isPresent())
                         .map(vm -> vm.vm().spec().name())
                         .toList(),
-                time.ahead(node.name()),
-                endpoints.isOpen(node.name()),
+                peerClocks.clockSkew(node.name()),
+                apiExposure.isOpen(node.name()),
                 model.cutOffFrom(node.name()),
-                fenceAgents.trouble(node.name()));
+                fenceAgentMonitor.lastError(node.name()));
     }
 
     boolean isReachable(ServerName name) {
-        return name.equals(settings.directory().self()) || model.isReachable(name);
+        return name.equals(settings.nodeDirectory().self()) || model.isReachable(name);
     }
 
     private boolean isReachable(Node node) {
         return isReachable(node.name());
     }
 
-    private static String inOneWord(Optional<ServerState> state, boolean reachable) {
+    private static String statusLabel(Optional<ServerState> state, boolean isReachable) {
         return switch (state.orElse(new ServerState.Unknown())) {
             case ServerState.Fencing _ -> "fencing";
             case ServerState.Fenced _ -> "fenced";
-            case ServerState.Live live when reachable && live.maintenance().isPresent() ->
+            case ServerState.Live live when isReachable && live.maintenance().isPresent() ->
                     "maintenance";
-            case ServerState.Live live when reachable ->
-                    live.losses().quarantined() ? "quarantined" : "up";
-            case ServerState.Live live -> live.freeze().isPresent() ? "frozen" : "unreachable";
-            case ServerState.Doubted _ -> "unreachable";
-            case ServerState.Unknown _ -> reachable ? "up" : "absent";
+            case ServerState.Live live when isReachable ->
+                    live.failures().quarantined() ? "quarantined" : "up";
+            case ServerState.Live live -> live.fencingSuspension().isPresent() ? "frozen" : "unreachable";
+            case ServerState.Suspect _ -> "unreachable";
+            case ServerState.Unknown _ -> isReachable ? "up" : "absent";
         };
     }
 
     @Override
     public boolean isCurrent() {
-        return journal.isCurrent() && arrival.knowsAll();
+        return journal.isCurrent() && startup.isCaughtUp();
     }
 
     @Override
     public ClusterView view() {
-        return model.viewForPeople().with(votes());
+        return model.displayView().with(quorumStatus());
     }
 
-    private Votes votes() {
-        var voters = settings.directory().nodes().stream().filter(Node::voter).toList();
-        return new Votes(
+    private QuorumStatus quorumStatus() {
+        var voters = settings.nodeDirectory().nodes().stream().filter(Node::voter).toList();
+        return new QuorumStatus(
                 voters.stream().map(Node::name).toList(),
                 voters.stream().filter(node -> !isReachable(node)).map(Node::name).toList());
     }
@@ -156,39 +156,39 @@ record NodeStatus(
     @Override
     public Readiness readiness() {
         return new Readiness(
-                missing().isEmpty(),
-                missing().orElse("ready"),
-                settings.directory().self(),
+                notReadyReason().isEmpty(),
+                notReadyReason().orElse("ready"),
+                settings.nodeDirectory().self(),
                 journal.leader());
     }
 
-    private Optional<String> missing() {
-        var obstacle = journal.obstacle();
-        if (obstacle.isPresent()) {
-            return obstacle;
+    private Optional<String> notReadyReason() {
+        var journalProblem = journal.voterProblem();
+        if (journalProblem.isPresent()) {
+            return journalProblem;
         }
         if (journal.leader().isEmpty()) {
             return Optional.of(
                     "no quorum: a majority of the voting nodes must be up and connected");
         }
-        var missing = arrival.missing();
-        if (missing.isPresent()) {
-            return missing;
+        var startupReason = startup.notReadyReason();
+        if (startupReason.isPresent()) {
+            return startupReason;
         }
-        var refusal =
+        var leaseTermsMismatch =
                 model.cluster()
-                        .terms()
-                        .flatMap(cluster -> ClusterLife.refusal(cluster, settings.leaseTerms()));
-        if (refusal.isPresent()) {
-            return refusal;
+                        .leaseTerms()
+                        .flatMap(clusterTerms -> ClusterStateMachine.checkLeaseTerms(clusterTerms, settings.leaseTerms()));
+        if (leaseTermsMismatch.isPresent()) {
+            return leaseTermsMismatch;
         }
         // A server that has booted anew may still be known by the incarnation that it had before.
-        boolean admitted =
-                lease.isEmpty()
-                        || model.server(settings.directory().self())
+        boolean isAdmitted =
+                leaseRenewer.isEmpty()
+                        || model.server(settings.nodeDirectory().self())
                                 .flatMap(ServerState::live)
                                 .map(live -> live.server().incarnation())
-                                .equals(lease.map(LeaseKeeper::held));
-        return admitted ? Optional.empty() : Optional.of("not admitted as a server yet");
+                                .equals(leaseRenewer.map(LeaseRenewer::heldIncarnation));
+        return isAdmitted ? Optional.empty() : Optional.of("not admitted as a server yet");
     }
 }

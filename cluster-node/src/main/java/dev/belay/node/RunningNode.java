@@ -1,51 +1,51 @@
 package dev.belay.node;
 
-import dev.belay.cluster.Build;
+import dev.belay.cluster.BuildVersion;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.DisarmCountdown;
-import dev.belay.cluster.LastVote;
+import dev.belay.cluster.VoterShutdownDelay;
 import dev.belay.cluster.LeaseAuthority;
-import dev.belay.cluster.LeaseKeeper;
-import dev.belay.cluster.LeasesByOthers;
-import dev.belay.cluster.Lifeline;
+import dev.belay.cluster.LeaseRenewer;
+import dev.belay.cluster.FallbackLeaseAuthority;
+import dev.belay.cluster.LivenessPort;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
-import dev.belay.cluster.OpenEndpoints;
+import dev.belay.cluster.ApiExposureTracker;
 import dev.belay.cluster.QuickSplitBrainResolver;
-import dev.belay.cluster.ReturningServers;
-import dev.belay.cluster.TimeOfOthers;
-import dev.belay.cluster.VmsHere;
-import dev.belay.config.CannotStart;
+import dev.belay.cluster.ReconnectingServers;
+import dev.belay.cluster.PeerClockMonitor;
+import dev.belay.cluster.PartitionWorkload;
+import dev.belay.config.NodeStartupException;
 import dev.belay.config.Manual;
 import dev.belay.config.NodeSettings;
 import dev.belay.decision.server.ServerState;
 import dev.belay.feature.NodeContext;
-import dev.belay.feature.Notices;
+import dev.belay.feature.StatusSources;
 import dev.belay.fencing.FenceAgentCheck;
 import dev.belay.fencing.FenceAgentLock;
 import dev.belay.fencing.FenceAgentMetadata;
 import dev.belay.fencing.FenceAgentMonitor;
 import dev.belay.fencing.FenceAgentProgram;
 import dev.belay.fencing.FenceAgentReport;
-import dev.belay.http.Tasks;
+import dev.belay.http.TaskRegistry;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.VmName;
-import dev.belay.node.NodeGuardian.ServerParts;
+import dev.belay.node.NodeGuardian.ServerComponents;
 import dev.belay.os.BootClock;
-import dev.belay.os.PauseWatch;
+import dev.belay.os.HostPauseDetector;
 import dev.belay.os.PeriodicTask;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.persistence.kryo.KryoSerializer;
 import dev.belay.persistence.kryo.VersionSetup;
 import dev.belay.persistence.raft.JournalExtension;
 import dev.belay.persistence.raft.JournalSettings;
-import dev.belay.persistence.raft.JournalSettings.Beginning;
+import dev.belay.persistence.raft.JournalSettings.BootstrapMode;
 import dev.belay.persistence.raft.JournalSetup;
 import dev.belay.persistence.raft.RaftJournal;
 import dev.belay.qemu.host.KvmCheck;
-import dev.belay.replica.FloorFiles;
-import dev.belay.replica.ServerLook;
+import dev.belay.replica.EpochFloorStore;
+import dev.belay.replica.ServerInspector;
 import dev.belay.server.IncarnationFile;
 import dev.belay.server.ServerNode;
 import dev.belay.tunnel.Tunnel;
@@ -76,18 +76,18 @@ import org.slf4j.LoggerFactory;
  */
 public final class RunningNode {
     private static final Logger LOG = LoggerFactory.getLogger(RunningNode.class);
-    private static final int JOURNAL_STOPPED = 3;
-    private static final int VOTER_FORGOT = 4;
-    private static final int STARTS_ANEW = 5;
+    private static final int EXIT_JOURNAL_STOPPED = 3;
+    private static final int EXIT_CANNOT_REJOIN = 4;
+    private static final int EXIT_RESTART = 5;
 
     /** Several times as long as a renewal takes, and short enough for who starts anew. */
-    private static final Duration WHOLE_LEASE = Duration.ofSeconds(2);
+    private static final Duration FINAL_RENEWAL_TIMEOUT = Duration.ofSeconds(2);
 
     /** How long a node that was removed waits until the others know that nothing runs there. */
-    private static final Duration TO_LEAVE = Duration.ofSeconds(5);
+    private static final Duration LEAVE_TIMEOUT = Duration.ofSeconds(5);
 
     /** How often the journal is asked for its beginning while a cluster forms. */
-    private static final Duration FORMING = Duration.ofMillis(500);
+    private static final Duration FEED_RETRY_DELAY = Duration.ofMillis(500);
 
     private final ActorSystem<?> system;
     private final Wiring wiring;
@@ -98,153 +98,153 @@ public final class RunningNode {
     }
 
     public static RunningNode start(NodeSettings settings) {
-        return start(settings, Machine::real);
+        return start(settings, Machine::create);
     }
 
     /**
-     * @param machine asked of a server only, before anything else
+     * @param machineFactory asked of a server only, before anything else
      */
     public static RunningNode start(
-            NodeSettings settings, Function<NodeSettings, Machine> machine) {
+            NodeSettings settings, Function<NodeSettings, Machine> machineFactory) {
         LOG.info("node {} starting, boot {}", settings.self().name(), settings.bootId());
         settings.fenceAgents()
-                .forNobody()
+                .unknownServers()
                 .forEach(name ->
                         LOG.warn("belay.fencing.agents has an entry for unknown node {}", name));
-        ProcessWeight.raise();
-        DataFolder.take(settings.dataDir(), settings.self().name().value());
+        ProcessPriority.raise();
+        DataDirectory.acquire(settings.dataDir(), settings.self().name().value());
         // Before anything is said to other nodes.
-        var tunnel = OwnTunnel.start(settings);
+        var tunnel = LocalTunnel.start(settings);
         // Before the journal, which takes its time: the leashes of what runs have to be found to be
         // extended, and until the journal is up others renew the lease.
-        var leases = new LeasesByOthers(settings.directory(), settings.lifelines().node());
-        var server =
+        var leaseAuthority = new FallbackLeaseAuthority(settings.nodeDirectory(), settings.livenessPorts().node());
+        var serverComponents =
                 settings.self().role() == Role.SERVER
-                        ? Optional.of(startLease(settings, leases, machine.apply(settings)))
-                        : Optional.<ServerParts>empty();
-        var disarm = new DisarmCountdown();
-        var lifeline = openLifeline(settings, server.map(ServerParts::lease), disarm);
-        server.ifPresent(parts -> lifeline.qemusAre(parts.hypervisor().look().qemuBuilds()));
+                        ? Optional.of(startServerComponents(settings, leaseAuthority, machineFactory.apply(settings)))
+                        : Optional.<ServerComponents>empty();
+        var disarmCountdown = new DisarmCountdown();
+        var livenessPort = openLivenessPort(settings, serverComponents.map(ServerComponents::leaseRenewer), disarmCountdown);
+        serverComponents.ifPresent(components -> livenessPort.setQemuBuilds(components.hypervisor().inspector().qemuBuilds()));
         var endpoint = settings.endpoint();
-        Listening.mustBePossible(endpoint.address(), endpoint.port(), "belay.http.port");
-        DataFolder.own(settings.dataDir(), settings.self().name().value());
-        var journal = startJournal(settings, () -> server.ifPresent(RunningNode::distrustDisks));
+        BindCheck.requireBindable(endpoint.address(), endpoint.port(), "belay.http.port");
+        DataDirectory.recordOwner(settings.dataDir(), settings.self().name().value());
+        var journal = startJournal(settings, () -> serverComponents.ifPresent(RunningNode::invalidateDisks));
         // Not before: Ratis has just set a handler of its own, which says and does nothing.
-        LastWords.haltWithoutMemory();
-        leases.journalIs(journal);
-        lifeline.grantBy(journal);
-        lifeline.endpointIs(endpoint.isOpenToAll());
-        lifeline.onRise(version -> remember(settings, version));
-        var node = startActors(settings, journal, server, disarm, lifeline, tunnel);
-        LastWords.writeAfter(node.system.getWhenTerminated());
-        lifeline.onRemoved(
+        ProcessExit.haltOnOutOfMemory();
+        leaseAuthority.setLocalAuthority(journal);
+        livenessPort.setLeaseAuthority(journal);
+        livenessPort.setApiOpenToAll(endpoint.isOpenToAll());
+        livenessPort.setVersionUpgradeListener(version -> recordClusterVersion(settings, version));
+        var node = startActors(settings, journal, serverComponents, disarmCountdown, livenessPort, tunnel);
+        ProcessExit.flushLogAfter(node.system.getWhenTerminated());
+        livenessPort.setRemovalListener(
                 uid -> QuickSplitBrainResolver.onRemoved(Adapter.toClassic(node.system), uid));
-        server.ifPresent(parts -> {
-            lookForKvm(settings);
-            lookForProblems(parts.hypervisor().look());
+        serverComponents.ifPresent(components -> {
+            logIfKvmIsMissing(settings);
+            logHypervisorProblems(components.hypervisor().inspector());
         });
         return node;
     }
 
-    private static void remember(NodeSettings settings, int version) {
-        DataFolder.needs(
-                settings.dataDir(), settings.self().name().value(), version, Build.own().release());
+    private static void recordClusterVersion(NodeSettings settings, int version) {
+        DataDirectory.recordRequiredVersion(
+                settings.dataDir(), settings.self().name().value(), version, BuildVersion.current().release());
     }
 
-    private static Lifeline openLifeline(
-            NodeSettings settings, Optional<LeaseKeeper> lease, DisarmCountdown disarm) {
+    private static LivenessPort openLivenessPort(
+            NodeSettings settings, Optional<LeaseRenewer> leaseRenewer, DisarmCountdown disarmCountdown) {
         var name = settings.self().name();
-        var run = Long.toString(ProcessHandle.current().pid());
-        int port = settings.lifelines().node();
+        var runId = Long.toString(ProcessHandle.current().pid());
+        int port = settings.livenessPorts().node();
         try {
-            return Lifeline.open(
+            return LivenessPort.open(
                     settings.self().address(),
                     port,
                     () ->
-                            new Lifeline.Here(
+                            new LivenessPort.StatusReply(
                                     name,
-                                    run,
-                                    lease.map(LeaseKeeper::held).orElse(Incarnation.NONE),
-                                    lease.map(LeaseKeeper::liveMillis).orElse(0L)),
-                    disarm);
+                                    runId,
+                                    leaseRenewer.map(LeaseRenewer::heldIncarnation).orElse(Incarnation.NONE),
+                                    leaseRenewer.map(LeaseRenewer::remainingMillis).orElse(0L)),
+                    disarmCountdown);
         } catch (IOException e) {
-            throw Listening.impossible(
+            throw BindCheck.bindFailure(
                     settings.self().address(), port, "belay.cluster.lifeline-port", e);
         }
     }
 
     /** Returns when it is on the disk. */
-    private static void distrustDisks(ServerParts parts) {
-        parts.hypervisor().replicas().distrustDisks().toCompletableFuture().join();
+    private static void invalidateDisks(ServerComponents components) {
+        components.hypervisor().replicas().invalidateDisks().toCompletableFuture().join();
     }
 
-    private static RaftJournal startJournal(NodeSettings settings, Runnable onSetBack) {
-        var journal =
-                journal(settings)
+    private static RaftJournal startJournal(NodeSettings settings, Runnable onRollback) {
+        var journalSettings =
+                journalSettings(settings)
                         .withElectionTimeouts(
                                 settings.duration("journal.election-timeout-min"),
                                 settings.duration("journal.election-timeout-max"));
         try {
             // The log holds password hashes, and the screen passwords of adopted VMs.
             Files.setPosixFilePermissions(
-                    Files.createDirectories(journal.folder()),
+                    Files.createDirectories(journalSettings.directory()),
                     PosixFilePermissions.fromString("rwx------"));
             return RaftJournal.start(
-                    journal,
-                    why -> {
-                        LOG.error("cluster log (Raft) stopped, exiting: {}", why);
-                        LastWords.halt(JOURNAL_STOPPED);
+                    journalSettings,
+                    reason -> {
+                        LOG.error("cluster log (Raft) stopped, exiting: {}", reason);
+                        ProcessExit.halt(EXIT_JOURNAL_STOPPED);
                     },
-                    why -> {
-                        LOG.error(why);
-                        LastWords.halt(VOTER_FORGOT);
+                    reason -> {
+                        LOG.error(reason);
+                        ProcessExit.halt(EXIT_CANNOT_REJOIN);
                     },
-                    onSetBack);
+                    onRollback);
         } catch (IOException e) {
-            throw new CannotStart(
+            throw new NodeStartupException(
                     "Cannot start the cluster log on %s:%d: %s"
                             .formatted(
                                     settings.self().address(),
-                                    settings.number("journal.port"),
+                                    settings.intValue("journal.port"),
                                     e.getMessage()),
                     e);
         }
     }
 
-    private static JournalSettings journal(NodeSettings settings) {
-        var folder = settings.dataDir().resolve("journal");
-        int port = settings.number("journal.port");
-        var roster = settings.roster();
-        if (roster.isEmpty()) {
+    private static JournalSettings journalSettings(NodeSettings settings) {
+        var directory = settings.dataDir().resolve("journal");
+        int port = settings.intValue("journal.port");
+        var savedMembers = settings.savedMembers();
+        if (savedMembers.isEmpty()) {
             return JournalSettings.of(
                     settings.self().name().value(),
-                    settings.directory().nodes().stream()
+                    settings.nodeDirectory().nodes().stream()
                             .filter(Node::voter)
                             .collect(
                                     Collectors.toMap(
                                             node -> node.name().value(),
                                             node -> node.address() + ":" + port)),
-                    folder);
+                    directory);
         }
         var voters =
-                settings.directory().nodes().stream()
+                settings.nodeDirectory().nodes().stream()
                         .filter(Node::voter)
                         .collect(
                                 Collectors.toMap(
-                                        node -> roster.get().voteOf(node.name()),
+                                        node -> savedMembers.get().raftIdOf(node.name()),
                                         node -> node.address() + ":" + port));
-        var own = roster.get().vote();
-        if (!own.isEmpty()) {
-            voters.put(own, settings.self().address() + ":" + port);
+        var raftId = savedMembers.get().raftId();
+        if (!raftId.isEmpty()) {
+            voters.put(raftId, settings.self().address() + ":" + port);
         }
         return JournalSettings.of(
-                        own.isEmpty() ? settings.self().name().value() : own, voters, folder)
-                .with(roster.get().founds() ? Beginning.FOUNDS : Beginning.JOINS);
+                        raftId.isEmpty() ? settings.self().name().value() : raftId, voters, directory)
+                .withBootstrapMode(savedMembers.get().isFounding() ? BootstrapMode.CREATE : BootstrapMode.JOIN);
     }
 
-    private static void lookForKvm(NodeSettings settings) {
-        settings.onlyWithKvm()
-                .filter(_ -> !KvmCheck.deviceOpens())
+    private static void logIfKvmIsMissing(NodeSettings settings) {
+        settings.settingThatRequiresKvm()
+                .filter(_ -> !KvmCheck.canOpenDevice())
                 .ifPresent(setting ->
                         LOG.error(
                                 "VMs cannot start: {} requires KVM, which is unavailable. Run belay doctor for help, or remove the setting to use emulation",
@@ -252,185 +252,185 @@ public final class RunningNode {
     }
 
     /** Last of all: it runs QEMU to ask for its version, and a lease does not wait for that. */
-    private static void lookForProblems(ServerLook look) {
+    private static void logHypervisorProblems(ServerInspector inspector) {
         Thread.ofVirtual()
                 .name("hypervisor-problems")
                 .start(() ->
-                        look.problems()
+                        inspector.problems()
                                 .forEach(problem ->
                                         LOG.warn("this server cannot run VMs: {}", problem)));
     }
 
-    private static ServerParts startLease(
-            NodeSettings settings, LeaseAuthority leases, Machine machine) {
+    private static ServerComponents startServerComponents(
+            NodeSettings settings, LeaseAuthority leaseAuthority, Machine machine) {
         var hypervisor = machine.hypervisor();
-        var found = hypervisor.replicas().adopt();
-        var lease =
-                new LeaseKeeper(
+        var existingReplicas = hypervisor.replicas().reattach();
+        var leaseRenewer =
+                new LeaseRenewer(
                         settings.self().name(),
-                        leases,
+                        leaseAuthority,
                         BootClock::nanos,
                         settings.leaseDuration(),
                         settings.duration("lease.renew-interval"),
-                        hypervisor.replicas()::extend);
-        var file =
+                        hypervisor.replicas()::extendDeadline);
+        var incarnationFile =
                 new IncarnationFile(
                         settings.dataDir().resolve("incarnation"), settings.leaseTerms());
-        var floors = new FloorFiles(settings.dataDir().resolve("epochs"));
+        var epochFloors = new EpochFloorStore(settings.dataDir().resolve("epochs"));
         // The same boot: replicas of that incarnation may run, so their lease is renewed before
         // anything else happens.
-        lease.hold(held(settings, file));
-        lease.start();
-        PauseWatch.start(() -> {
-            lease.forgetGrants();
-            hypervisor.replicas().holdStill();
+        leaseRenewer.setIncarnation(incarnationToRenew(settings, incarnationFile));
+        leaseRenewer.start();
+        HostPauseDetector.start(() -> {
+            leaseRenewer.invalidateGrants();
+            hypervisor.replicas().pauseAll();
         });
-        return new ServerParts(
-                hypervisor, found, lease, file, floors, machine.uplinks().get(), machine.bulk());
+        return new ServerComponents(
+                hypervisor, existingReplicas, leaseRenewer, incarnationFile, epochFloors, machine.uplinks().get(), machine.bulkQueue());
     }
 
-    private static Incarnation held(NodeSettings settings, IncarnationFile file) {
-        var held =
-                file.read()
-                        .map(saved -> saved.usableIn(settings.bootId()))
+    private static Incarnation incarnationToRenew(NodeSettings settings, IncarnationFile incarnationFile) {
+        var incarnation =
+                incarnationFile.read()
+                        .map(saved -> saved.renewableIncarnation(settings.bootId()))
                         .orElse(Incarnation.NONE);
-        var others = file.otherTerms().filter(_ -> !held.equals(Incarnation.NONE));
-        if (others.isPresent() && !settings.changesTerms()) {
-            throw new CannotStart(
+        var previousLeaseTerms = incarnationFile.conflictingLeaseTerms().filter(_ -> !incarnation.equals(Incarnation.NONE));
+        if (previousLeaseTerms.isPresent() && !settings.shouldChangeLeaseTerms()) {
+            throw new NodeStartupException(
                     "This server's lease settings changed from %s to { %s }, so other nodes might not wait long enough for its lease to expire. Nothing was started. Restore the old values (duration/renew-interval/margin) in belay.lease. To change them cluster-wide, see %s"
                             .formatted(
-                                    others.get(),
-                                    settings.leaseTerms().inWords(),
-                                    Manual.page("configuration.md")));
+                                    previousLeaseTerms.get(),
+                                    settings.leaseTerms().toConfigString(),
+                                    Manual.pagePath("configuration.md")));
         }
         // What still runs ends with the lease that it has, unless the journal welcomes it with the
         // new terms before.
-        return others.isPresent() ? Incarnation.NONE : held;
+        return previousLeaseTerms.isPresent() ? Incarnation.NONE : incarnation;
     }
 
     private static RunningNode startActors(
             NodeSettings settings,
             RaftJournal journal,
-            Optional<ServerParts> server,
-            DisarmCountdown disarm,
-            Lifeline lifeline,
+            Optional<ServerComponents> serverComponents,
+            DisarmCountdown disarmCountdown,
+            LivenessPort livenessPort,
             Tunnel tunnel) {
-        var wired = new CompletableFuture<NodeGuardian.Actors>();
+        var actorsStarted = new CompletableFuture<NodeGuardian.Actors>();
         var tasks = new CopyOnWriteArrayList<PeriodicTask>();
-        Consumer<PeriodicTask> run =
+        Consumer<PeriodicTask> taskRunner =
                 task -> {
                     tasks.add(task);
                     task.start();
                 };
-        var feed = new LateFeed();
-        var patient = new PatientFeed(feed, FORMING);
-        var model = new ClusterModel(patient, disarm);
-        var time = new TimeOfOthers(settings.directory(), settings.lifelines().node(), disarm);
-        run.accept(time.task());
-        var endpoints =
-                new OpenEndpoints(
-                        settings.directory(),
-                        settings.lifelines().node(),
+        var feed = new DeferredJournalFeed();
+        var retryingFeed = new StartupRetryingFeed(feed, FEED_RETRY_DELAY);
+        var model = new ClusterModel(retryingFeed, disarmCountdown);
+        var peerClocks = new PeerClockMonitor(settings.nodeDirectory(), settings.livenessPorts().node(), disarmCountdown);
+        taskRunner.accept(peerClocks.task());
+        var apiExposure =
+                new ApiExposureTracker(
+                        settings.nodeDirectory(),
+                        settings.livenessPorts().node(),
                         settings.endpoint().isOpenToAll());
-        run.accept(endpoints.task());
+        taskRunner.accept(apiExposure.task());
         var agents = settings.fenceAgents().agents();
-        var metadata = new FenceAgentMetadata();
-        var turns = new FenceAgentLock();
-        var fenceAgents = new FenceAgentProgram(agents, metadata, turns);
-        var agentWatch =
+        var agentMetadata = new FenceAgentMetadata();
+        var agentLock = new FenceAgentLock();
+        var agentProgram = new FenceAgentProgram(agents, agentMetadata, agentLock);
+        var agentMonitor =
                 new FenceAgentMonitor(
-                        settings.directory(),
+                        settings.nodeDirectory(),
                         agents,
-                        new FenceAgentCheck(metadata),
-                        turns,
-                        fenceAgents,
+                        new FenceAgentCheck(agentMetadata),
+                        agentLock,
+                        agentProgram,
                         model::isReachable,
                         new FenceAgentReport(settings.dataDir()));
         var system =
                 ActorSystem.create(
-                        NodeGuardian.create(settings, model, fenceAgents, disarm, server, wired),
+                        NodeGuardian.create(settings, model, agentProgram, disarmCountdown, serverComponents, actorsStarted),
                         "belay",
                         ActorSystemSetup.create(
-                                BootstrapSetup.create(settings.pekko()),
+                                BootstrapSetup.create(settings.pekkoConfig()),
                                 new JournalSetup(journal),
                                 KryoSerializer.setup(),
                                 new VersionSetup(journal::version),
-                                new ReturningServers(),
-                                new VmsHere(settings.directory(), model, journal::hearsQuorum)));
-        Runnable startAnew = () -> startAnew(settings, server);
-        startAnewWhenDowned(system, startAnew);
-        feed.is(JournalExtension.get(system).feed());
+                                new ReconnectingServers(),
+                                new PartitionWorkload(settings.nodeDirectory(), model, journal::hasQuorumContact)));
+        Runnable restart = () -> exitForRestart(settings, serverComponents);
+        restartWhenDowned(system, restart);
+        feed.setDelegate(JournalExtension.get(system).feed());
         model.start();
         var joiner =
                 new ClusterJoiner(
                         system,
-                        settings.directory(),
+                        settings.nodeDirectory(),
                         journal,
                         settings.duration("cluster.look-before-founding"),
-                        journal::hearsQuorum,
-                        startAnew);
+                        journal::hasQuorumContact,
+                        restart);
         joiner.start();
-        var arrival = new Arrival(joiner::isMember, journal::newest, model::hasRead);
-        arrival.start();
-        var actors = wired.join();
+        var startup = new StartupProgress(joiner::isMember, journal::readNewestOffset, model::hasRead);
+        startup.start();
+        var actors = actorsStarted.join();
         var wiring = actors.wiring();
         if (settings.self().voter()) {
-            run.accept(
+            taskRunner.accept(
                     new PeriodicTask(
                             "leader-placing",
                             "check Raft leader placement",
-                            new LeaderPlacing(settings.directory(), model, journal)::look));
+                            new LeaderTransferTask(settings.nodeDirectory(), model, journal)::poll));
         }
-        var deciders =
-                new DeciderWatch(
+        var activator =
+                new VmEntityActivator(
                         journal::isLeader,
-                        () -> model.active().values(),
-                        vm -> wiring.decided().contains(vm),
-                        wiring::wake);
-        run.accept(new PeriodicTask("decider-watch", "start VM coordinators", deciders::look));
-        var vote =
-                new LastVote(
-                        settings.directory(),
-                        model::runsVms,
-                        lifeline,
-                        settings.lifelines().node());
-        server.ifPresentOrElse(
-                parts ->
-                        Goodbye.prepare(
+                        () -> model.activeVms().values(),
+                        vm -> wiring.coordinatedVms().contains(vm),
+                        wiring::activateEntity);
+        taskRunner.accept(new PeriodicTask("decider-watch", "start VM coordinators", activator::activateEntities));
+        var voterDelay =
+                new VoterShutdownDelay(
+                        settings.nodeDirectory(),
+                        model::mayBeRunningVms,
+                        livenessPort,
+                        settings.livenessPorts().node());
+        serverComponents.ifPresentOrElse(
+                components ->
+                        GracefulShutdown.registerForServer(
                                 system,
                                 settings.self().name(),
                                 model,
                                 wiring,
-                                parts.hypervisor(),
-                                vote,
+                                components.hypervisor(),
+                                voterDelay,
                                 settings.dataDir()),
-                () -> Goodbye.prepare(system, vote));
+                () -> GracefulShutdown.registerForWitness(system, voterDelay));
         system.getWhenTerminated()
                 .whenComplete((_, _) -> {
                     List.copyOf(tasks).reversed().forEach(PeriodicTask::close);
-                    agentWatch.close();
-                    patient.close();
-                    arrival.close();
+                    agentMonitor.close();
+                    retryingFeed.close();
+                    startup.close();
                     model.close();
-                    server.ifPresent(parts -> parts.lease().close());
+                    serverComponents.ifPresent(components -> components.leaseRenewer().close());
                     journal.close();
                 });
-        var lease = server.map(ServerParts::lease);
-        var notices = new Notices();
+        var leaseRenewer = serverComponents.map(ServerComponents::leaseRenewer);
+        var statusSources = new StatusSources();
         var status =
                 new NodeStatus(
                         settings,
                         model,
                         journal,
-                        arrival,
-                        lease,
+                        startup,
+                        leaseRenewer,
                         actors.versions(),
-                        time,
-                        endpoints,
-                        agentWatch,
-                        notices);
-        var admin = new AdminClient(system, actors.admin(), status, VmRegister.of(model, journal));
-        var node =
+                        peerClocks,
+                        apiExposure,
+                        agentMonitor,
+                        statusSources);
+        var admin = new AdminClient(system, actors.admin(), status, VmNameRegistry.of(model, journal));
+        var nodeContext =
                 new NodeContext(
                         settings,
                         system,
@@ -440,44 +440,44 @@ public final class RunningNode {
                         model,
                         journal,
                         actors.versions(),
-                        arrival::knowsAll,
-                        lifeline,
-                        server.map(parts -> parts.hypervisor().look()),
-                        notices,
-                        new Tasks());
-        Consumer<Boolean> hasAccounts =
-                used -> {
-                    boolean open = settings.endpoint().isOpenToAll() && !used;
-                    lifeline.endpointIs(open);
-                    endpoints.ownIs(open);
+                        startup::isCaughtUp,
+                        livenessPort,
+                        serverComponents.map(components -> components.hypervisor().inspector()),
+                        statusSources,
+                        new TaskRegistry());
+        Consumer<Boolean> accountsListener =
+                hasAccounts -> {
+                    boolean isApiOpenToAll = settings.endpoint().isOpenToAll() && !hasAccounts;
+                    livenessPort.setApiOpenToAll(isApiOpenToAll);
+                    apiExposure.setLocalApiOpen(isApiOpenToAll);
                 };
         Features.start(
-                node,
-                new Features.Parts(
+                nodeContext,
+                new Features.Dependencies(
                         feed,
-                        lease,
+                        leaseRenewer,
                         tunnel,
-                        wiring.drills(),
-                        server.map(ServerParts::bulk),
-                        hasAccounts,
-                        version -> remember(settings, version),
-                        startAnew,
-                        () -> leave(settings, model, wiring, tunnel)),
-                run);
-        agentWatch.start();
+                        wiring.drillActorGateway(),
+                        serverComponents.map(ServerComponents::bulkQueue),
+                        accountsListener,
+                        version -> recordClusterVersion(settings, version),
+                        restart,
+                        () -> exitAfterRemoval(settings, model, wiring, tunnel)),
+                taskRunner);
+        agentMonitor.start();
         return new RunningNode(system, wiring);
     }
 
     /** This node was removed, and runs nothing any more: that is its last word. */
-    private static void leave(
+    private static void exitAfterRemoval(
             NodeSettings settings, ClusterModel model, Wiring wiring, Tunnel tunnel) {
         LOG.warn("this node was removed from the cluster; exiting");
         // Raft does without this node now, which may end the process, too.
-        LastWords.first(tunnel::end);
+        ProcessExit.setHaltHook(tunnel::tearDown);
         var self = settings.self().name();
         wiring.tellServer(self, new ServerNode.Leave());
-        Waiting.until(TO_LEAVE, () -> model.server(self).flatMap(ServerState::live).isEmpty());
-        LastWords.halt(VOTER_FORGOT);
+        Await.until(LEAVE_TIMEOUT, () -> model.server(self).flatMap(ServerState::live).isEmpty());
+        ProcessExit.halt(EXIT_CANNOT_REJOIN);
     }
 
     /**
@@ -485,7 +485,7 @@ public final class RunningNode {
      * supervisor starts it again: what runs here meanwhile has its lease, and halves of pairs live
      * longer.
      */
-    private static void startAnewWhenDowned(ActorSystem<?> system, Runnable startAnew) {
+    private static void restartWhenDowned(ActorSystem<?> system, Runnable restart) {
         var shutdown = CoordinatedShutdown.get(system);
         shutdown.addTask(
                 CoordinatedShutdown.PhaseBeforeServiceUnbind(),
@@ -496,30 +496,30 @@ public final class RunningNode {
                             .isPresent()) {
                         LOG.warn(
                                 "this node was evicted from the cluster because it was unreachable or lost quorum; restarting to rejoin");
-                        startAnew.run();
+                        restart.run();
                     }
                     return CompletableFuture.completedFuture(Done.done());
                 });
     }
 
-    private static void startAnew(NodeSettings settings, Optional<ServerParts> server) {
-        server.ifPresent(parts -> {
-            parts.hypervisor()
+    private static void exitForRestart(NodeSettings settings, Optional<ServerComponents> serverComponents) {
+        serverComponents.ifPresent(components -> {
+            components.hypervisor()
                     .pairs()
-                    .keepPairs(
-                            parts.lease().held(), LeaseTerms.KEPT.minus(settings.leaseDuration()));
+                    .extendForNodeRestart(
+                            components.leaseRenewer().heldIncarnation(), LeaseTerms.NODE_RESTART_GRACE.minus(settings.leaseDuration()));
             // What runs here lives for a whole lease from then on.
-            parts.lease().awaitGrant(WHOLE_LEASE);
+            components.leaseRenewer().awaitGrant(FINAL_RENEWAL_TIMEOUT);
         });
-        LastWords.halt(STARTS_ANEW);
+        ProcessExit.halt(EXIT_RESTART);
     }
 
     /** VMs about which this node decides now. */
-    public Set<VmName> decided() {
-        return wiring.decided();
+    public Set<VmName> coordinatedVms() {
+        return wiring.coordinatedVms();
     }
 
-    public void awaitEnd() {
+    public void awaitTermination() {
         system.getWhenTerminated().toCompletableFuture().join();
     }
 }

@@ -16,10 +16,10 @@ import java.util.List;
 
 /** What looks at the parts of this server; each kind of part has one. */
 final class Sensors {
-    private static final Path ROOT = Path.of("/");
+    private static final Path FILE_SYSTEM_ROOT = Path.of("/");
 
     /** A drive that is about to fail takes its time. */
-    private static final Duration SMART_LIMIT = Duration.ofSeconds(30);
+    private static final Duration SMART_TIMEOUT = Duration.ofSeconds(30);
 
     private Sensors() {}
 
@@ -27,9 +27,9 @@ final class Sensors {
         return List.of(
                 new UplinkSensor(uplinks),
                 new DiskSensor(settings.disksDir()),
-                new MemorySensor(ROOT),
-                new TemperatureSensor(ROOT),
-                new DriveSensor(command -> Tool.run(SMART_LIMIT, command).output()),
-                new PressureSensor(ROOT));
+                new MemorySensor(FILE_SYSTEM_ROOT),
+                new TemperatureSensor(FILE_SYSTEM_ROOT),
+                new DriveSensor(command -> Tool.run(SMART_TIMEOUT, command).output()),
+                new PressureSensor(FILE_SYSTEM_ROOT));
     }
 }

@@ -9,17 +9,17 @@ import java.util.regex.Pattern;
 /**
  * How long systemd waits for the node while the machine shuts down.
  *
- * @param extension how much longer that is than the four minutes that a shutdown always gets
+ * @param extraTime how much longer that is than the four minutes that a shutdown always gets
  */
-record ShutdownLimit(Duration extension) {
-    private static final Duration MINIMUM = Duration.ofMinutes(4);
+record ShutdownLimit(Duration extraTime) {
+    private static final Duration MIN_LIMIT = Duration.ofMinutes(4);
 
     /** The timeout of the shutdown phase in belay-defaults.conf. */
-    private static final Duration MAXIMUM = Duration.ofHours(24);
+    private static final Duration MAX_LIMIT = Duration.ofHours(24);
 
     private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(3);
-    private static final Pattern PART = Pattern.compile("\\b(\\d{1,4})(d|h|min|s)\\b");
-    private static final Map<String, Long> SECONDS =
+    private static final Pattern TIME_COMPONENT = Pattern.compile("\\b(\\d{1,4})(d|h|min|s)\\b");
+    private static final Map<String, Long> SECONDS_PER_UNIT =
             Map.of("d", 86_400L, "h", 3600L, "min", 60L, "s", 1L);
 
     /** Asks systemd, which also cuts the whole reboot or power-off short. Blocks. */
@@ -40,25 +40,25 @@ record ShutdownLimit(Duration extension) {
 
     /** Takes the shortest of the time spans, one per line. Other text allows no extension. */
     static ShutdownLimit parse(String timeouts) {
-        long shortest =
+        long shortestSeconds =
                 timeouts.lines()
                         .filter(line -> !line.isBlank())
-                        .mapToLong(ShutdownLimit::seconds)
+                        .mapToLong(ShutdownLimit::parseSeconds)
                         .min()
                         .orElse(0);
         return new ShutdownLimit(
-                Duration.ofSeconds(Math.clamp(shortest, MINIMUM.toSeconds(), MAXIMUM.toSeconds()))
-                        .minus(MINIMUM));
+                Duration.ofSeconds(Math.clamp(shortestSeconds, MIN_LIMIT.toSeconds(), MAX_LIMIT.toSeconds()))
+                        .minus(MIN_LIMIT));
     }
 
-    private static long seconds(String span) {
+    private static long parseSeconds(String span) {
         return span.equals("infinity")
                 ? Long.MAX_VALUE
-                : PART.matcher(span)
+                : TIME_COMPONENT.matcher(span)
                         .results()
-                        .mapToLong(part ->
-                                Long.parseLong(part.group(1))
-                                        * SECONDS.getOrDefault(part.group(2), 0L))
+                        .mapToLong(component ->
+                                Long.parseLong(component.group(1))
+                                        * SECONDS_PER_UNIT.getOrDefault(component.group(2), 0L))
                         .sum();
     }
 }

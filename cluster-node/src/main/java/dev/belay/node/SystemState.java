@@ -9,14 +9,14 @@ import org.slf4j.LoggerFactory;
 /** Whether this whole machine is being shut down, or only the node's process, as systemd says. */
 final class SystemState {
     private static final Logger LOG = LoggerFactory.getLogger(SystemState.class);
-    private static final long LIMIT_SECONDS = 3;
+    private static final long TIMEOUT_SECONDS = 3;
 
     private SystemState() {}
 
     /** False where there is no systemd. Blocks for some milliseconds. */
-    static boolean isStopping() {
+    static boolean isMachineShuttingDown() {
         var command = List.of("systemctl", "is-system-running");
-        var result = Tool.run(Duration.ofSeconds(LIMIT_SECONDS), command);
+        var result = Tool.run(Duration.ofSeconds(TIMEOUT_SECONDS), command);
         if (result.status() < 0) {
             LOG.debug("cannot determine whether the system is shutting down: {}", result.output());
         }

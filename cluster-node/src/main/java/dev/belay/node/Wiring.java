@@ -2,7 +2,7 @@ package dev.belay.node;
 
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.ClusterVersion;
-import dev.belay.cluster.Membership;
+import dev.belay.cluster.ServerFailureDetector;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.cluster.ClusterView;
@@ -10,8 +10,8 @@ import dev.belay.decision.server.ServerAction;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.fit.FailoverCandidates;
-import dev.belay.decision.vm.fit.OutOfReach;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.fit.UnreachablePairs;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.entity.ClusterEntity;
 import dev.belay.feature.drill.DrillRunner;
 import dev.belay.model.LeaseTerms;
@@ -19,15 +19,15 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.replica.PairHeartbeats;
-import dev.belay.server.DetourActor;
+import dev.belay.server.UplinkFailoverActor;
 import dev.belay.server.DrillActor;
 import dev.belay.server.FenceAgent;
-import dev.belay.server.PairMail;
+import dev.belay.server.LegacyPairMessages;
 import dev.belay.server.ServerEntity;
 import dev.belay.server.ServerNode;
-import dev.belay.server.ServerSurroundings;
+import dev.belay.server.ServerEntityEnvironment;
 import dev.belay.vm.VmEntity;
-import dev.belay.vm.VmSurroundings;
+import dev.belay.vm.VmEntityEnvironment;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.Comparator;
@@ -51,55 +51,55 @@ import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
  * Who talks to whom: entities to entities by sharding, entities to servers by their well-known
  * path.
  */
-final class Wiring implements VmSurroundings, ServerSurroundings {
-    private static final Duration AGREE_TIMEOUT = Duration.ofSeconds(3);
+final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
 
     private final ActorSystem<?> system;
-    private final NodeDirectory directory;
+    private final NodeDirectory nodeDirectory;
     private final ClusterModel model;
-    private final Duration ownLeaseWait;
+    private final Duration localLeaseExpiryWait;
     private final Duration coolDown;
     private final FenceAgent fenceAgent;
     private final Optional<Duration> fenceAfterSilence;
-    private final ActorRef<Membership.Message> membership;
-    private final IntSupplier version;
-    private final Set<VmName> decided = ConcurrentHashMap.newKeySet();
-    private volatile KnownCandidates candidates = new KnownCandidates(-1, List.of());
+    private final ActorRef<ServerFailureDetector.Message> failureDetector;
+    private final IntSupplier clusterVersion;
+    private final Set<VmName> coordinatedVms = ConcurrentHashMap.newKeySet();
+    private volatile CachedCandidates cachedCandidates = new CachedCandidates(-1, List.of());
 
     /**
-     * @param changes how many the model had seen before
+     * @param changeCount how many the model had seen before
      */
-    private record KnownCandidates(long changes, List<FailoverCandidates.Candidate> all) {}
+    private record CachedCandidates(long changeCount, List<FailoverCandidates.Candidate> candidates) {}
 
     Wiring(
             ActorSystem<?> system,
-            NodeDirectory directory,
+            NodeDirectory nodeDirectory,
             ClusterModel model,
-            Duration ownLeaseWait,
+            Duration localLeaseExpiryWait,
             Duration coolDown,
             FenceAgent fenceAgent,
             Optional<Duration> fenceAfterSilence,
-            ActorRef<Membership.Message> membership,
-            IntSupplier version) {
+            ActorRef<ServerFailureDetector.Message> failureDetector,
+            IntSupplier clusterVersion) {
         this.system = system;
-        this.directory = directory;
+        this.nodeDirectory = nodeDirectory;
         this.model = model;
-        this.ownLeaseWait = ownLeaseWait;
+        this.localLeaseExpiryWait = localLeaseExpiryWait;
         this.coolDown = coolDown;
         this.fenceAgent = fenceAgent;
         this.fenceAfterSilence = fenceAfterSilence;
-        this.membership = membership;
-        this.version = version;
+        this.failureDetector = failureDetector;
+        this.clusterVersion = clusterVersion;
     }
 
     @Override
     public ServerName self() {
-        return directory.self();
+        return nodeDirectory.self();
     }
 
     @Override
-    public long newest(String persistenceId) {
-        return model.newest(persistenceId);
+    public long lastSequenceNr(String persistenceId) {
+        return model.lastSequenceNr(persistenceId);
     }
 
     @Override
@@ -108,61 +108,61 @@ final class Wiring implements VmSurroundings, ServerSurroundings {
     }
 
     @Override
-    public void decides(VmName vm, boolean here) {
-        if (here) {
-            decided.add(vm);
+    public void setCoordinator(VmName vm, boolean isLocal) {
+        if (isLocal) {
+            coordinatedVms.add(vm);
         } else {
-            decided.remove(vm);
+            coordinatedVms.remove(vm);
         }
     }
 
     /** VMs about which this node decides now. */
-    Set<VmName> decided() {
-        return Collections.unmodifiableSet(decided);
+    Set<VmName> coordinatedVms() {
+        return Collections.unmodifiableSet(coordinatedVms);
     }
 
-    void wake(VmName vm) {
+    void activateEntity(VmName vm) {
         ClusterSharding.get(system)
                 .entityRefFor(VmEntity.KEY, vm.value())
-                .tell(new VmEntity.Awake());
+                .tell(new VmEntity.Activate());
     }
 
     @Override
     public String address(ServerName server) {
-        return directory.node(server).map(NodeDirectory.Node::address).orElse("");
+        return nodeDirectory.node(server).map(NodeDirectory.Node::address).orElse("");
     }
 
     @Override
-    public CompletionStage<LeaseTerms> agree(LeaseTerms offered, boolean change) {
-        if (model.cluster().terms().filter(offered::equals).isPresent()) {
-            return CompletableFuture.completedFuture(offered);
+    public CompletionStage<LeaseTerms> proposeLeaseTerms(LeaseTerms proposedTerms, boolean requestsChange) {
+        if (model.cluster().leaseTerms().filter(proposedTerms::equals).isPresent()) {
+            return CompletableFuture.completedFuture(proposedTerms);
         }
         return ClusterSharding.get(system)
                 .entityRefFor(ClusterEntity.KEY, ClusterEntity.ID)
-                .<ClusterEntity.Agreed>ask(
-                        replyTo -> new ClusterEntity.Offer(offered, change, replyTo), AGREE_TIMEOUT)
-                .thenApply(ClusterEntity.Agreed::terms);
+                .<ClusterEntity.LeaseTermsAgreed>ask(
+                        replyTo -> new ClusterEntity.ProposeLeaseTerms(proposedTerms, requestsChange, replyTo), ASK_TIMEOUT)
+                .thenApply(ClusterEntity.LeaseTermsAgreed::terms);
     }
 
     @Override
-    public void refuse(ServerName server, String why) {
-        tellServer(server, new ServerNode.Refused(why));
+    public void refuseAdmission(ServerName server, String reason) {
+        tellServer(server, new ServerNode.AdmissionRefused(reason));
     }
 
     /** This node's own, the cluster's and every server's: a witness is not asked for its own. */
     @Override
     public Duration longestLeaseWait() {
-        var servers =
+        var serverTerms =
                 model.servers().values().stream()
                         .flatMap(state ->
-                                state instanceof ServerState.Known known
-                                        ? known.server().terms().stream()
+                                state instanceof ServerState.Registered registered
+                                        ? registered.server().terms().stream()
                                         : Stream.empty());
-        return Stream.concat(servers, model.cluster().terms().stream())
-                .map(LeaseTerms::proofWait)
-                .filter(wait -> wait.compareTo(ownLeaseWait) > 0)
+        return Stream.concat(serverTerms, model.cluster().leaseTerms().stream())
+                .map(LeaseTerms::expiryWait)
+                .filter(wait -> wait.compareTo(localLeaseExpiryWait) > 0)
                 .max(Comparator.naturalOrder())
-                .orElse(ownLeaseWait);
+                .orElse(localLeaseExpiryWait);
     }
 
     @Override
@@ -172,16 +172,16 @@ final class Wiring implements VmSurroundings, ServerSurroundings {
 
     @Override
     public boolean isArmed() {
-        return model.cluster().disarming().isEmpty();
+        return model.cluster().disarmPeriod().isEmpty();
     }
 
     @Override
-    public boolean isFencingInVain(ServerName server) {
-        return model.isOutOfReach(server);
+    public boolean hostsOnlyUnreachablePairs(ServerName server) {
+        return model.hostsOnlyUnreachablePairs(server);
     }
 
     @Override
-    public boolean answers(ServerName server) {
+    public boolean isReachable(ServerName server) {
         return model.isReachable(server);
     }
 
@@ -191,8 +191,8 @@ final class Wiring implements VmSurroundings, ServerSurroundings {
     }
 
     @Override
-    public boolean holdsHalves(ServerName server) {
-        return model.active().values().stream().anyMatch(vm -> OutOfReach.hasHalfOn(vm, server));
+    public boolean hostsLockstepReplicas(ServerName server) {
+        return model.activeVms().values().stream().anyMatch(vm -> UnreachablePairs.hasPairMemberOn(vm, server));
     }
 
     @Override
@@ -201,48 +201,48 @@ final class Wiring implements VmSurroundings, ServerSurroundings {
     }
 
     @Override
-    public void watch(ServerName server, ActorRef<Membership.News> listener) {
-        membership.tell(new Membership.Watch(server, listener));
+    public void subscribe(ServerName server, ActorRef<ServerFailureDetector.Notification> listener) {
+        failureDetector.tell(new ServerFailureDetector.Subscribe(server, listener));
     }
 
     @Override
-    public void carryOut(VmName vm, VmAction action) {
+    public void dispatch(VmName vm, VmAction action) {
         switch (action) {
             case VmAction.Reserve(var server, var epoch, var memoryMiB) ->
                     tellServerEntity(server, new ServerInput.Reserve(vm, epoch, memoryMiB));
             case VmAction.Release(var server, var upTo) ->
                     tellServerEntity(server, new ServerInput.Release(vm, upTo));
-            case VmAction.AskStanding(var server, var incarnation) ->
-                    tellServerEntity(server, new ServerInput.AskStanding(vm, incarnation));
-            case VmAction.Order order ->
-                    tellServer(order.right().server(), new ServerNode.Order(order));
-            case VmAction.WakeAfter _,
-                    VmAction.OutliveAfter _,
-                    VmAction.SettleAfter _,
-                    VmAction.InsistAfter _,
-                    VmAction.OverdueAfter _,
-                    VmAction.HandOverAfter _ ->
+            case VmAction.CheckIncarnation(var server, var incarnation) ->
+                    tellServerEntity(server, new ServerInput.QueryIncarnationStatus(vm, incarnation));
+            case VmAction.ReplicaCommand command ->
+                    tellServer(command.runRight().server(), new ServerNode.ForwardToReplica(command));
+            case VmAction.ScheduleBackOffEnd _,
+                    VmAction.ScheduleVouchExpiry _,
+                    VmAction.ScheduleStabilized _,
+                    VmAction.SchedulePriorityTimeout _,
+                    VmAction.ScheduleSyncTimeout _,
+                    VmAction.ScheduleHandOver _ ->
                     throw new IllegalArgumentException(
                             "Cannot route an action that the entity must handle itself: " + action);
         }
     }
 
     @Override
-    public void carryOut(ServerAction action) {
+    public void dispatch(ServerAction action) {
         switch (action) {
-            case ServerAction.Welcome(var admitted) ->
-                    tellServer(admitted.name(), new ServerNode.Welcome(admitted));
-            case ServerAction.TellClean(var server, var upTo, var fenced) ->
-                    tellServer(server, new ServerNode.MustClean(upTo, fenced));
-            case ServerAction.TellVm(var vm, var news) ->
+            case ServerAction.NotifyAdmitted(var admittedServer) ->
+                    tellServer(admittedServer.name(), new ServerNode.Admitted(admittedServer));
+            case ServerAction.RequestCleanup(var server, var upTo, var fenced) ->
+                    tellServer(server, new ServerNode.CleanUp(upTo, fenced));
+            case ServerAction.NotifyVm(var vm, var input) ->
                     ClusterSharding.get(system)
                             .entityRefFor(VmEntity.KEY, vm.value())
-                            .tell(new VmEntity.News(news));
-            case ServerAction.AwaitLease _,
+                            .tell(new VmEntity.DeliverInput(input));
+            case ServerAction.AwaitLeaseExpiry _,
                     ServerAction.CallFenceAgent _,
-                    ServerAction.CallOffFenceAgent _,
-                    ServerAction.AgeLoss _,
-                    ServerAction.CoolDown _ ->
+                    ServerAction.CancelFenceAgent _,
+                    ServerAction.ScheduleFailureExpiry _,
+                    ServerAction.ScheduleCoolDown _ ->
                     throw new IllegalArgumentException(
                             "Cannot route an action that the entity must handle itself: " + action);
         }
@@ -251,35 +251,35 @@ final class Wiring implements VmSurroundings, ServerSurroundings {
     private void tellServerEntity(ServerName server, ServerInput input) {
         ClusterSharding.get(system)
                 .entityRefFor(ServerEntity.KEY, server.value())
-                .tell(new ServerEntity.News(input));
+                .tell(new ServerEntity.DeliverInput(input));
     }
 
     /** Lost when the server is away; every order is repeated until it is answered. */
     void tellServer(ServerName server, ServerNode.Message message) {
-        directory.node(server).ifPresent(node -> server(node).tell(message));
+        nodeDirectory.node(server).ifPresent(node -> serverActor(node).tell(message));
     }
 
     /** Lost when the server is away; halves say again and again that they are there. */
-    void tellPairs(ServerName server, PairHeartbeats.Abroad message) {
-        if (version.getAsInt() == ClusterVersion.FIRST) {
-            tellServer(server, PairMail.of(message));
+    void tellPairHeartbeats(ServerName server, PairHeartbeats.RemoteMessage message) {
+        if (clusterVersion.getAsInt() == ClusterVersion.FIRST) {
+            tellServer(server, LegacyPairMessages.of(message));
             return;
         }
-        directory
+        nodeDirectory
                 .node(server)
                 .ifPresent(node ->
-                        this.<PairHeartbeats.Message>actor(
+                        this.<PairHeartbeats.Message>resolveActor(
                                         node,
                                         ServerNode.ACTOR_NAME + "/" + PairHeartbeats.ACTOR_NAME)
                                 .tell(message));
     }
 
     /** Best effort; it is repeated for as long as it matters. */
-    void tellDetours(ServerName server, DetourActor.Message message) {
-        directory
+    void tellUplinkFailover(ServerName server, UplinkFailoverActor.Message message) {
+        nodeDirectory
                 .node(server)
                 .ifPresent(node ->
-                        this.<DetourActor.Message>actor(node, DetourActor.ACTOR_NAME)
+                        this.<UplinkFailoverActor.Message>resolveActor(node, UplinkFailoverActor.ACTOR_NAME)
                                 .tell(message));
     }
 
@@ -287,65 +287,65 @@ final class Wiring implements VmSurroundings, ServerSurroundings {
      * Servers that may lead the guests of this one around. First those that have copies of them, as
      * they go there when they have to leave.
      */
-    List<ServerName> helpers() {
-        var copies =
-                model.active().values().stream()
+    List<ServerName> uplinkHelpers() {
+        var copyCountByServer =
+                model.activeVms().values().stream()
                         .filter(vm ->
-                                Rights.right(vm)
-                                        .filter(right -> right.server().equals(self()))
+                                RunRights.current(vm)
+                                        .filter(runRight -> runRight.server().equals(self()))
                                         .isPresent())
-                        .flatMap(vm -> Rights.secondary(vm).stream())
+                        .flatMap(vm -> RunRights.secondary(vm).stream())
                         .collect(Collectors.groupingBy(RunRight::server, Collectors.counting()));
         return model.view().servers().stream()
-                .filter(ClusterView.ServerView::answers)
+                .filter(ClusterView.ServerView::acceptsWork)
                 .map(ClusterView.ServerView::name)
                 .filter(server -> !server.equals(self()))
                 .sorted(
                         Comparator.comparingLong(
-                                (ServerName server) -> -copies.getOrDefault(server, 0L)))
+                                (ServerName server) -> -copyCountByServer.getOrDefault(server, 0L)))
                 .toList();
     }
 
     /** VMs that this server may have to take; the same list for as long as nothing changes. */
     List<FailoverCandidates.Candidate> failoverCandidates() {
-        long now = model.changes();
-        if (candidates.changes() != now) {
-            candidates =
-                    new KnownCandidates(now, FailoverCandidates.of(self(), model.vms().values()));
+        long changeCount = model.changeCount();
+        if (cachedCandidates.changeCount() != changeCount) {
+            cachedCandidates =
+                    new CachedCandidates(changeCount, FailoverCandidates.of(self(), model.vms().values()));
         }
-        return candidates.all();
+        return cachedCandidates.candidates();
     }
 
     /**
      * The server's actor by its path alone: whichever process of that node is up gets the message.
      */
-    public ActorRef<ServerNode.Message> server(NodeDirectory.Node node) {
-        return actor(node, ServerNode.ACTOR_NAME);
+    public ActorRef<ServerNode.Message> serverActor(NodeDirectory.Node node) {
+        return resolveActor(node, ServerNode.ACTOR_NAME);
     }
 
     /** That part of each server which cuts it off for a drill. */
-    DrillRunner.Servers drills() {
-        return new DrillRunner.Servers() {
+    DrillRunner.DrillActorGateway drillActorGateway() {
+        return new DrillRunner.DrillActorGateway() {
             @Override
             public CompletionStage<DrillActor.Consent> ask(
                     ServerName server,
-                    Function<ActorRef<DrillActor.Consent>, DrillActor.Message> question) {
+                    Function<ActorRef<DrillActor.Consent>, DrillActor.Message> request) {
                 return AskPattern.ask(
-                        drills(server), question::apply, AGREE_TIMEOUT, system.scheduler());
+                        drillActor(server), request::apply, ASK_TIMEOUT, system.scheduler());
             }
 
             @Override
-            public void tell(ServerName server, DrillActor.Message order) {
-                drills(server).tell(order);
+            public void tell(ServerName server, DrillActor.Message command) {
+                drillActor(server).tell(command);
             }
 
-            private ActorRef<DrillActor.Message> drills(ServerName server) {
-                return actor(directory.node(server).orElseThrow(), DrillActor.ACTOR_NAME);
+            private ActorRef<DrillActor.Message> drillActor(ServerName server) {
+                return resolveActor(nodeDirectory.node(server).orElseThrow(), DrillActor.ACTOR_NAME);
             }
         };
     }
 
-    private <M> ActorRef<M> actor(NodeDirectory.Node node, String name) {
+    private <M> ActorRef<M> resolveActor(NodeDirectory.Node node, String name) {
         return ActorRefResolver.get(system)
                 .resolveActorRef(
                         "pekko://%s@%s:%d/user/%s"

@@ -15,15 +15,15 @@ public final class Confinement {
     private static final Logger log = LoggerFactory.getLogger(Confinement.class);
 
     /** Older nodes write no grants, so after a rollback a confined VM could not get a mirror. */
-    public static final int SINCE = 3;
+    public static final int MIN_CLUSTER_VERSION = 3;
 
-    private static final Pattern OVERLOAD =
+    private static final Pattern OVERLOAD_ERROR =
             Pattern.compile(
                     "(?m)^belay-leash: .*(temporarily unavailable|allocate memory|open files)");
 
     private final QemuSettings settings;
     private final IntSupplier clusterVersion;
-    private volatile boolean works;
+    private volatile boolean verified;
 
     Confinement(QemuSettings settings, IntSupplier clusterVersion) {
         this.settings = settings;
@@ -31,42 +31,42 @@ public final class Confinement {
     }
 
     /** Blocks briefly, until confinement has worked once. */
-    boolean applies() {
-        if (!settings.confinement().enabled() || clusterVersion.getAsInt() < SINCE) {
+    boolean shouldConfine() {
+        if (!settings.confinement().enabled() || clusterVersion.getAsInt() < MIN_CLUSTER_VERSION) {
             return false;
         }
-        if (!works) {
-            obstacle(settings)
+        if (!verified) {
+            findProblem(settings)
                     .ifPresentOrElse(
-                            why ->
+                            reason ->
                                     log.warn(
                                             "VMs on this server run unconfined, as root: {}. See belay doctor",
-                                            why),
-                            () -> works = true);
+                                            reason),
+                            () -> verified = true);
         }
-        return works;
+        return verified;
     }
 
     /** Runs both programs confined, and returns why that fails. Blocks. */
-    public static Optional<String> obstacle(QemuSettings settings) {
-        for (var program : List.of(settings.system(), settings.storageDaemon())) {
+    public static Optional<String> findProblem(QemuSettings settings) {
+        for (var program : List.of(settings.qemuBinary(), settings.storageDaemon())) {
             var result =
                     Tool.run(
-                            settings.patience(),
+                            settings.timeout(),
                             List.of(
-                                    settings.leash().toString(),
+                                    settings.watchdog().toString(),
                                     "--confine",
                                     "/dev/null",
                                     "--",
                                     program.toString(),
                                     "--version"));
-            if (result.status() < 0 || OVERLOAD.matcher(result.output()).find()) {
+            if (result.status() < 0 || OVERLOAD_ERROR.matcher(result.output()).find()) {
                 // An overloaded server is no reason to run a VM as root.
                 throw new HypervisorException(
-                        "Cannot test confinement: " + result.complaint(), true);
+                        "Cannot test confinement: " + result.errorMessage(), true);
             }
-            if (!result.ok()) {
-                return Optional.of(result.complaint().replace("belay-leash: ", ""));
+            if (!result.isSuccess()) {
+                return Optional.of(result.errorMessage().replace("belay-leash: ", ""));
             }
         }
         return Optional.empty();

@@ -13,18 +13,18 @@ import java.util.concurrent.ConcurrentHashMap;
 /** Until when the quorum lets this server run what it runs, for each of its incarnations. */
 final class GrantedLeases {
     /** Instead of a deadline. The incarnation stays known, so that it can be declared over. */
-    private static final long FORGOTTEN = 0;
+    private static final long NO_DEADLINE = 0;
 
-    private final Duration killBudget;
+    private final Duration watchdogKillBudget;
     private final Map<Incarnation, Long> deadlines = new ConcurrentHashMap<>();
 
     /**
      * Incarnations that a clean ended: nothing of them starts or is extended again (safety.md 1).
      */
-    private final Set<Incarnation> over = ConcurrentHashMap.newKeySet();
+    private final Set<Incarnation> endedIncarnations = ConcurrentHashMap.newKeySet();
 
-    GrantedLeases(Duration killBudget) {
-        this.killBudget = killBudget;
+    GrantedLeases(Duration watchdogKillBudget) {
+        this.watchdogKillBudget = watchdogKillBudget;
     }
 
     /**
@@ -32,26 +32,26 @@ final class GrantedLeases {
      * @return false when the incarnation is over
      */
     boolean grant(Incarnation incarnation, long deadline) {
-        if (isOver(incarnation)) {
+        if (hasEnded(incarnation)) {
             return false;
         }
         deadlines.merge(incarnation, deadline, Math::max);
         return true;
     }
 
-    Optional<Long> granted(Incarnation incarnation) {
+    Optional<Long> deadline(Incarnation incarnation) {
         return Optional.ofNullable(deadlines.get(incarnation))
-                .filter(deadline -> deadline != FORGOTTEN);
+                .filter(deadline -> deadline != NO_DEADLINE);
     }
 
     /** The deadline of the right's lease; refuses when that is over or as good as over. */
-    long requireLive(RunRight right) {
-        var deadline = isOver(right.incarnation()) ? null : deadlines.get(right.incarnation());
-        if (deadline == null || deadline - BootClock.nanos() < 2 * killBudget.toNanos()) {
+    long requireValid(RunRight runRight) {
+        var deadline = hasEnded(runRight.incarnation()) ? null : deadlines.get(runRight.incarnation());
+        if (deadline == null || deadline - BootClock.nanos() < 2 * watchdogKillBudget.toNanos()) {
             throw new HypervisorException(
-                    right
+                    runRight
                             + " cannot start: this server has no valid lease for "
-                            + right.incarnation()
+                            + runRight.incarnation()
                             + ". The server must be able to reach a quorum of voting nodes.",
                     true);
         }
@@ -59,15 +59,15 @@ final class GrantedLeases {
     }
 
     /** What was granted so far counts no more; the next grant does. */
-    void forget() {
-        deadlines.replaceAll((_, _) -> FORGOTTEN);
+    void invalidateAll() {
+        deadlines.replaceAll((_, _) -> NO_DEADLINE);
     }
 
-    boolean isOver(Incarnation incarnation) {
-        return over.contains(incarnation);
+    boolean hasEnded(Incarnation incarnation) {
+        return endedIncarnations.contains(incarnation);
     }
 
-    void endAll() {
-        over.addAll(deadlines.keySet());
+    void endAllIncarnations() {
+        endedIncarnations.addAll(deadlines.keySet());
     }
 }

@@ -1,7 +1,7 @@
 package dev.belay.qemu;
 
 import dev.belay.cluster.ClusterVersion;
-import dev.belay.cluster.OtherQemus;
+import dev.belay.cluster.PeerQemuBuilds;
 import dev.belay.model.RunRight;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.host.QemuSettings;
@@ -9,10 +9,10 @@ import dev.belay.qemu.pair.PairQmp;
 import dev.belay.qemu.pair.Takeover;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Replica;
-import dev.belay.qemu.replica.ReplicaLogs;
+import dev.belay.qemu.replica.ReplicaLogRotator;
 import dev.belay.replica.Hypervisor;
 import dev.belay.replica.PairRole;
-import dev.belay.replica.PairWork;
+import dev.belay.replica.PairOperations;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.Replicas;
 import java.util.function.IntSupplier;
@@ -25,105 +25,105 @@ import org.jspecify.annotations.Nullable;
  * the kernel; the fields of these classes only save looking it up.
  */
 public final class QemuHypervisor implements AutoCloseable {
-    private final SharedParts shared;
-    private final Pairs pairs;
-    private final ReplicaEnds ends;
+    private final HypervisorContext context;
+    private final PairRegistry pairRegistry;
+    private final ReplicaTerminator terminator;
     private final QemuReplicas replicas;
-    private final QemuPairWork pairWork;
-    private final QemuServerLook look;
-    private final ReplicaLogs logs;
+    private final QemuPairOperations pairOperations;
+    private final QemuServerInspector inspector;
+    private final ReplicaLogRotator logRotator;
 
     /** The server is alone. */
     public QemuHypervisor(QemuSettings settings) {
-        this(settings, OtherQemus.NONE, () -> ClusterVersion.NEWEST);
+        this(settings, PeerQemuBuilds.NONE, () -> ClusterVersion.NEWEST);
     }
 
     /**
      * @param clusterVersion the version below which this node can no longer be rolled back
      */
-    public QemuHypervisor(QemuSettings settings, OtherQemus others, IntSupplier clusterVersion) {
-        this.shared = SharedParts.of(settings, others, clusterVersion);
-        var installed = new InstalledQemu(shared.qemus(), clusterVersion);
-        this.pairs = new Pairs(settings, shared.gate(), shared.legs(), this::happened);
-        var raises = new PairRaises(settings, shared.gate(), pairs, shared.leases()::requireLive);
-        this.ends = new ReplicaEnds(shared, pairs);
-        var starts = new ReplicaStarts(shared, ends, this::happened);
-        this.replicas = new QemuReplicas(shared, starts, ends, pairs, raises, this::happened);
-        this.pairWork = new QemuPairWork(shared, installed, starts, pairs, raises);
-        this.look = new QemuServerLook(shared, installed, pairs, raises, starts);
-        this.logs = new ReplicaLogs(settings.runDir());
+    public QemuHypervisor(QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion) {
+        this.context = HypervisorContext.of(settings, peerBuilds, clusterVersion);
+        var prober = new QemuProber(context.installations(), clusterVersion);
+        this.pairRegistry = new PairRegistry(settings, context.packetFilter(), context.diskCopies(), this::onReplicaEvent);
+        var syncManager = new PairSyncManager(settings, context.packetFilter(), pairRegistry, context.leases()::requireValid);
+        this.terminator = new ReplicaTerminator(context, pairRegistry);
+        var launcher = new ReplicaLauncher(context, terminator, this::onReplicaEvent);
+        this.replicas = new QemuReplicas(context, launcher, terminator, pairRegistry, syncManager, this::onReplicaEvent);
+        this.pairOperations = new QemuPairOperations(context, prober, launcher, pairRegistry, syncManager);
+        this.inspector = new QemuServerInspector(context, prober, pairRegistry, syncManager, launcher);
+        this.logRotator = new ReplicaLogRotator(settings.runDir());
     }
 
-    public Hypervisor ports() {
-        return new Hypervisor(replicas, pairWork, look);
+    public Hypervisor asHypervisor() {
+        return new Hypervisor(replicas, pairOperations, inspector);
     }
 
-    public BulkQueue bulk() {
-        return shared.bulk();
+    public BulkQueue bulkQueue() {
+        return context.bulkQueue();
     }
 
     Replicas replicas() {
         return replicas;
     }
 
-    PairWork pairs() {
-        return pairWork;
+    PairOperations pairs() {
+        return pairOperations;
     }
 
-    QemuServerLook look() {
-        return look;
+    QemuServerInspector inspector() {
+        return inspector;
     }
 
-    private void happened(ReplicaEvent event) {
-        if (event instanceof ReplicaEvent.Ended) {
-            pairs.ended(event.right());
-            ends.removeTapsLater(event.right().vm());
+    private void onReplicaEvent(ReplicaEvent event) {
+        if (event instanceof ReplicaEvent.Exited) {
+            pairRegistry.onReplicaEnded(event.runRight());
+            terminator.removeTapsLater(event.runRight().vm());
         }
-        replicas.tell(event);
+        replicas.publish(event);
     }
 
     /** Lets go of all replicas as they are; they live on and may be adopted. */
     @Override
     public void close() {
-        logs.close();
-        pairs.close();
-        shared.replicas().all().forEach(replica -> replica.connections().release());
-        shared.replicas().forgetAll();
+        logRotator.close();
+        pairRegistry.close();
+        context.replicas().all().forEach(replica -> replica.connections().detach());
+        context.replicas().clear();
     }
 
     /**
      * Has every guest tell the switches where it is. Returns at once; whoever may not be heard is
      * not, as its gate is closed.
      */
-    public void announce() {
-        for (var replica : shared.replicas().all()) {
-            var right = replica.right();
+    public void announceGuests() {
+        for (var replica : context.replicas().all()) {
+            var runRight = replica.runRight();
             if (replica.isRunning()
                     && !(replica.status().pairRole() instanceof PairRole.Secondary)) {
-                VmWork.inBackground(
-                        "announce " + right,
+                VmWorkQueue.runInBackground(
+                        "announce " + runRight,
                         () -> {
                             Takeover.announce(
-                                    new PairQmp(right, replica::qmp),
+                                    new PairQmp(runRight, replica::qmp),
                                     replica.manifest().spec().nics().size());
-                            return VmWork.none();
+                            return VmWorkQueue.voidResult();
                         });
             }
         }
     }
 
     /** How many checkpoints the replica has passed in lockstep, as a primary; for tests. */
-    long checkpoints(RunRight primary) {
-        return pairs.find(primary).map(half -> half.checkpoints().count()).orElse(0L);
+    long checkpointCount(RunRight primary) {
+        return pairRegistry.find(primary).map(member -> member.checkpoints().count()).orElse(0L);
     }
 
     /** For tests, which play the guest's administrator. */
-    @Nullable QmpClient qmp(RunRight right) {
-        return shared.replicas().find(right).map(Replica::qmp).orElse(null);
+    @Nullable QmpClient qmp(RunRight runRight) {
+        return context.replicas().find(runRight).map(Replica::qmp).orElse(null);
     }
 
     /** For tests, which play the administrator of its disks. */
-    @Nullable QmpClient storageQmp(RunRight right) {
-        return shared.replicas().find(right).map(Replica::storageQmp).orElse(null);
+    @Nullable QmpClient storageQmp(RunRight runRight) {
+        return context.replicas().find(runRight).map(Replica::storageQmp).orElse(null);
     }
 }

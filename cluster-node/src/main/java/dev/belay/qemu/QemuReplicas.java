@@ -1,7 +1,7 @@
 package dev.belay.qemu;
 
 import dev.belay.decision.DiskJob;
-import dev.belay.decision.Past;
+import dev.belay.decision.DiskHistory;
 import dev.belay.model.CdromSpec;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
@@ -31,230 +31,230 @@ import org.jspecify.annotations.Nullable;
  * one {@code Ended}, also when its end was asked for.
  */
 final class QemuReplicas implements Replicas {
-    private final SharedParts shared;
-    private final ReplicaStarts starts;
-    private final ReplicaEnds ends;
-    private final Pairs pairs;
-    private final PairRaises raises;
-    private final FoundReplicas found;
+    private final HypervisorContext context;
+    private final ReplicaLauncher launcher;
+    private final ReplicaTerminator terminator;
+    private final PairRegistry pairs;
+    private final PairSyncManager syncManager;
+    private final ReplicaReattacher reattacher;
 
     /** What happened before anybody observed; the lock of {@code observer} too. */
-    private final List<ReplicaEvent> unheard = new ArrayList<>();
+    private final List<ReplicaEvent> pendingEvents = new ArrayList<>();
 
-    private @Nullable Consumer<ReplicaEvent> observer;
+    private @Nullable Consumer<ReplicaEvent> listener;
 
     QemuReplicas(
-            SharedParts shared,
-            ReplicaStarts starts,
-            ReplicaEnds ends,
-            Pairs pairs,
-            PairRaises raises,
-            Consumer<ReplicaEvent> tell) {
-        this.shared = shared;
-        this.starts = starts;
-        this.ends = ends;
+            HypervisorContext context,
+            ReplicaLauncher launcher,
+            ReplicaTerminator terminator,
+            PairRegistry pairs,
+            PairSyncManager syncManager,
+            Consumer<ReplicaEvent> onReplicaEvent) {
+        this.context = context;
+        this.launcher = launcher;
+        this.terminator = terminator;
         this.pairs = pairs;
-        this.raises = raises;
-        this.found = new FoundReplicas(shared, pairs, raises, this::extendAgain, tell);
+        this.syncManager = syncManager;
+        this.reattacher = new ReplicaReattacher(context, pairs, syncManager, this::reapplyLease, onReplicaEvent);
     }
 
     @Override
-    public CompletionStage<ReplicaStatus> start(RunRight right, VmSpec spec, Past past) {
-        return starts.attempted(
-                "start " + right,
-                right,
+    public CompletionStage<ReplicaStatus> start(RunRight runRight, VmSpec spec, DiskHistory history) {
+        return launcher.submit(
+                "start " + runRight,
+                runRight,
                 attempt ->
-                        starts.start(
+                        launcher.start(
                                         attempt,
-                                        shared.images().paths().in(spec),
-                                        shared.names().taps(spec),
-                                        shared.qemus()::forNew,
-                                        start -> start.run(past))
+                                        context.images().paths().resolve(spec),
+                                        context.tapNames().taps(spec),
+                                        context.installations()::forNewVm,
+                                        startSequence -> startSequence.run(history))
                                 .status());
     }
 
     @Override
-    public CompletionStage<Optional<String>> stop(VmName vm, Epoch upTo, StopMode mode) {
-        starts.abort(vm, upTo);
-        raises.abort(vm, upTo);
-        return VmWork.inBackground("stop " + vm + " " + upTo, () -> ends.stop(vm, upTo, mode));
+    public CompletionStage<Optional<String>> stop(VmName vm, Epoch maxEpoch, StopMode mode) {
+        launcher.abort(vm, maxEpoch);
+        syncManager.abort(vm, maxEpoch);
+        return VmWorkQueue.runInBackground("stop " + vm + " " + maxEpoch, () -> terminator.stop(vm, maxEpoch, mode));
     }
 
     @Override
-    public CompletionStage<List<ReplicaStatus>> adopt() {
-        return VmWork.inBackground("adopt", found::adopt);
+    public CompletionStage<List<ReplicaStatus>> reattach() {
+        return VmWorkQueue.runInBackground("adopt", reattacher::reattachAll);
     }
 
     @Override
-    public CompletionStage<Void> clean() {
-        shared.leases().endAll();
-        starts.abortAll();
-        raises.abortAll();
-        return VmWork.inBackground(
+    public CompletionStage<Void> killAll() {
+        context.leases().endAllIncarnations();
+        launcher.abortAll();
+        syncManager.abortAll();
+        return VmWorkQueue.runInBackground(
                 "clean",
                 () -> {
-                    ends.clean();
-                    return VmWork.none();
+                    terminator.killAllAndCleanUp();
+                    return VmWorkQueue.voidResult();
                 });
     }
 
     @Override
-    public CompletionStage<Void> setDisksAside() {
-        return VmWork.inBackground(
+    public CompletionStage<Void> moveDisksAside() {
+        return VmWorkQueue.runInBackground(
                 "set aside the disks of a previous cluster",
                 () -> {
-                    shared.legs().leaveAll();
-                    shared.images().leaveAll();
-                    return VmWork.none();
+                    context.diskCopies().setAllAside();
+                    context.images().archivePreviousClusterImages();
+                    return VmWorkQueue.voidResult();
                 });
     }
 
     @Override
-    public CompletionStage<Void> distrustDisks() {
-        return VmWork.inBackground(
+    public CompletionStage<Void> invalidateDisks() {
+        return VmWorkQueue.runInBackground(
                 "mark the local disks as outdated",
                 () -> {
-                    shared.legs().distrustAll();
-                    return VmWork.none();
+                    context.diskCopies().markAllOutdated();
+                    return VmWorkQueue.voidResult();
                 });
     }
 
     @Override
-    public CompletionStage<Void> keepCopies() {
-        return VmWork.inBackground(
+    public CompletionStage<Void> preserveDiskCopies() {
+        return VmWorkQueue.runInBackground(
                 "flush the disk copies",
                 () -> {
-                    if (running().isEmpty()) {
-                        shared.legs().sync();
+                    if (runningReplicas().isEmpty()) {
+                        context.diskCopies().flushAll();
                     }
-                    return VmWork.none();
+                    return VmWorkQueue.voidResult();
                 });
     }
 
     @Override
-    public List<ReplicaStatus> running() {
+    public List<ReplicaStatus> runningReplicas() {
         return Stream.concat(
-                        shared.replicas().all().stream()
-                                .filter(Replica::isThere)
+                        context.replicas().all().stream()
+                                .filter(Replica::isRunningOrExitUnreported)
                                 .map(Replica::status),
-                        found.unburied().stream())
+                        reattacher.pendingCleanups().stream())
                 .toList();
     }
 
     @Override
-    public Optional<String> trouble(RunRight replica) {
-        return shared.replicas().find(replica).flatMap(Replica::trouble);
+    public Optional<String> guestProblem(RunRight replica) {
+        return context.replicas().find(replica).flatMap(Replica::problem);
     }
 
     @Override
-    public void putIn(RunRight right, List<CdromSpec> drives) {
-        shared.replicas()
-                .find(right)
-                .filter(Replica::leadsGuest)
-                .filter(_ -> !pairs.isHalf(right))
-                .ifPresent(replica -> replica.media().want(shared.images().paths().in(drives)));
+    public void insertIsos(RunRight runRight, List<CdromSpec> cdroms) {
+        context.replicas()
+                .find(runRight)
+                .filter(Replica::hasActiveGuest)
+                .filter(_ -> !pairs.isLockstepMember(runRight))
+                .ifPresent(replica -> replica.media().reconcile(context.images().paths().resolve(cdroms)));
     }
 
     @Override
-    public CompletionStage<Void> grow(RunRight right, List<DiskSpec> disks) {
+    public CompletionStage<Void> growDisks(RunRight runRight, List<DiskSpec> disks) {
         // A backup's snapshot sits on the nodes that are replaced.
-        if (!shared.saved().add(right.vm())) {
+        if (!context.vmsInBackupOrResize().add(runRight.vm())) {
             return CompletableFuture.failedFuture(
                     new HypervisorException("A backup or resize is in progress.", false));
         }
-        return shared.work()
-                .stepInTurn(
-                        "resize the disks of " + right,
-                        right.vm(),
+        return context.workQueue()
+                .submitStep(
+                        "resize the disks of " + runRight,
+                        runRight.vm(),
                         () -> {
                             var replica =
-                                    shared.replicas()
-                                            .find(right)
-                                            .filter(Replica::leadsGuest)
-                                            .filter(_ -> !pairs.isHalf(right))
+                                    context.replicas()
+                                            .find(runRight)
+                                            .filter(Replica::hasActiveGuest)
+                                            .filter(_ -> !pairs.isLockstepMember(runRight))
                                             .orElseThrow(() ->
                                                     new HypervisorException(
                                                             "The VM does not run here alone.",
                                                             false));
                             try {
-                                new DiskResize(shared.settings(), replica).to(disks);
-                                replica.resized(Optional.empty());
+                                new DiskResize(context.settings(), replica).growTo(disks);
+                                replica.setResizeFailure(Optional.empty());
                             } catch (IOException | RuntimeException e) {
-                                replica.resized(
+                                replica.setResizeFailure(
                                         Optional.of(
                                                 "A disk could not be resized, and has no mirror until it is. Belay retries, and a restart also resizes it. Cause: "
                                                         + e.getMessage()));
                                 throw e;
                             }
                         })
-                .whenComplete((_, _) -> shared.saved().remove(right.vm()));
+                .whenComplete((_, _) -> context.vmsInBackupOrResize().remove(runRight.vm()));
     }
 
     @Override
-    public boolean isRunning(DiskJob job) {
+    public boolean isJobRunning(DiskJob job) {
         return switch (job.kind()) {
-            case BACKUP, SNAPSHOT -> shared.saved().contains(job.copy().vm());
-            case VERIFICATION -> shared.verifying().contains(job.copy().vm());
+            case BACKUP, SNAPSHOT -> context.vmsInBackupOrResize().contains(job.replica().vm());
+            case VERIFICATION -> context.vmsInVerification().contains(job.replica().vm());
         };
     }
 
     @Override
-    public void cancelCopy(RunRight right) {
-        starts.cancelCopy(right);
+    public void cancelCopy(RunRight runRight) {
+        launcher.cancelDiskCopy(runRight);
     }
 
     @Override
-    public void extend(Incarnation incarnation, long deadline) {
-        if (!shared.leases().grant(incarnation, deadline)) {
+    public void extendDeadline(Incarnation incarnation, long deadline) {
+        if (!context.leases().grant(incarnation, deadline)) {
             return;
         }
-        found.extend(incarnation, deadline);
+        reattacher.extendDeadlines(incarnation, deadline);
         var taps = new ArrayList<String>();
-        for (var replica : shared.replicas().all()) {
-            if (replica.right().incarnation().equals(incarnation)) {
-                replica.leashes().grant(deadline, () -> wakes(replica));
+        for (var replica : context.replicas().all()) {
+            if (replica.runRight().incarnation().equals(incarnation)) {
+                replica.watchdogs().onLeaseGranted(deadline, () -> onResuming(replica));
                 if (replica.isRunning()) {
                     taps.addAll(replica.taps());
                 }
             }
         }
-        shared.gate().open(taps, deadline);
+        context.packetFilter().openAsync(taps, deadline);
     }
 
     @Override
-    public void holdStill() {
-        shared.leases().forget();
-        var running = shared.replicas().all().stream().filter(Replica::isRunning).toList();
-        shared.gate()
-                .closeUntilGrant(running.stream().flatMap(one -> one.taps().stream()).toList());
-        running.forEach(replica -> replica.leashes().pause());
+    public void pauseAll() {
+        context.leases().invalidateAll();
+        var runningReplicas = context.replicas().all().stream().filter(Replica::isRunning).toList();
+        context.packetFilter()
+                .closeUntilGrant(runningReplicas.stream().flatMap(replica -> replica.taps().stream()).toList());
+        runningReplicas.forEach(replica -> replica.watchdogs().pause());
     }
 
-    private void wakes(Replica replica) {
-        pairs.find(replica.right()).ifPresent(half -> half.loss().wakes());
+    private void onResuming(Replica replica) {
+        pairs.find(replica.runRight()).ifPresent(member -> member.peerLoss().onResumeAfterLeaseExpiry());
     }
 
     /** A lease that was granted to this process a moment before counts for what it finds, too. */
-    private void extendAgain(Incarnation incarnation) {
-        shared.leases().granted(incarnation).ifPresent(deadline -> extend(incarnation, deadline));
+    private void reapplyLease(Incarnation incarnation) {
+        context.leases().deadline(incarnation).ifPresent(deadline -> extendDeadline(incarnation, deadline));
     }
 
     @Override
-    public void observe(Consumer<ReplicaEvent> newObserver) {
-        synchronized (unheard) {
-            observer = newObserver;
-            unheard.forEach(newObserver);
-            unheard.clear();
+    public void setListener(Consumer<ReplicaEvent> newListener) {
+        synchronized (pendingEvents) {
+            listener = newListener;
+            pendingEvents.forEach(newListener);
+            pendingEvents.clear();
         }
     }
 
     /** Tells whoever observes, now or as soon as somebody does. Any thread. */
-    void tell(ReplicaEvent event) {
-        synchronized (unheard) {
-            if (observer == null) {
-                unheard.add(event);
+    void publish(ReplicaEvent event) {
+        synchronized (pendingEvents) {
+            if (listener == null) {
+                pendingEvents.add(event);
             } else {
-                observer.accept(event);
+                listener.accept(event);
             }
         }
     }

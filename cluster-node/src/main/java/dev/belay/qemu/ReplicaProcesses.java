@@ -1,12 +1,12 @@
 package dev.belay.qemu;
 
 import dev.belay.os.TimeMark;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
-import dev.belay.qemu.replica.Leash;
-import dev.belay.qemu.replica.LeashStatus;
+import dev.belay.qemu.replica.Watchdog;
+import dev.belay.qemu.replica.WatchdogStatus;
 import dev.belay.qemu.replica.Manifest;
 import dev.belay.qemu.replica.ProcessId;
 import dev.belay.qemu.replica.QemuCommand;
@@ -25,95 +25,95 @@ import java.util.function.Supplier;
 
 /** Puts the processes of a starting replica under their leashes, and waits for them. Blocks. */
 record ReplicaProcesses(
-        QemuSettings settings, Replica replica, LongSupplier lease, Runnable checkAborted) {
+        QemuSettings settings, Replica replica, LongSupplier leaseDeadline, Runnable abortCheck) {
     void start(Role role, List<String> command) throws IOException {
-        var variables =
+        var environment =
                 role == Role.QEMU
                         ? QemuCommand.environment(replica.manifest().spec(), Instant.now())
                         : List.<String>of();
-        leash(
+        launchWatched(
                 role,
                 () ->
-                        Leash.start(
+                        Watchdog.start(
                                 settings,
                                 replica.files(),
                                 role,
-                                this::deadline,
-                                variables,
+                                this::leaseDeadlineUnlessAborted,
+                                environment,
                                 command));
     }
 
-    void hold(ProcessId qemu) throws IOException {
-        leash(Role.QEMU, () -> Leash.hold(settings, replica.files(), this::deadline, qemu));
+    void attachWatchdog(ProcessId qemu) throws IOException {
+        launchWatched(Role.QEMU, () -> Watchdog.attach(settings, replica.files(), this::leaseDeadlineUnlessAborted, qemu));
     }
 
-    private long deadline() {
-        checkAborted.run();
-        return lease.getAsLong();
+    private long leaseDeadlineUnlessAborted() {
+        abortCheck.run();
+        return leaseDeadline.getAsLong();
     }
 
     /** The leash receives every lease grant from the outset, however long the launch takes. */
-    private void leash(Role role, Supplier<Manifest.Leashed> launch) throws IOException {
-        replica.leashes().begins(Optional.of(role));
+    private void launchWatched(Role role, Supplier<Manifest.WatchedProcess> launch) throws IOException {
+        replica.watchdogs().setStartingRole(Optional.of(role));
         try {
-            var leashed = launch.get();
-            replica.record(
+            var process = launch.get();
+            replica.saveManifest(
                     switch (role) {
-                        case STORAGE -> replica.manifest().withStorage(leashed);
-                        case QEMU -> replica.manifest().withQemu(leashed);
-                        case TPM -> replica.manifest().withTpm(leashed);
+                        case STORAGE -> replica.manifest().withStorage(process);
+                        case QEMU -> replica.manifest().withQemu(process);
+                        case TPM -> replica.manifest().withTpm(process);
                     });
         } finally {
-            replica.leashes().begins(Optional.empty());
+            replica.watchdogs().setStartingRole(Optional.empty());
         }
     }
 
-    interface Connect {
-        QmpClient with(Duration patience);
+    interface QmpConnector {
+        QmpClient connect(Duration timeout);
     }
 
     /** Polls the leash status as well, so that an early exit is reported without a timeout. */
-    void awaitSocket(String program, Role role, Path socket) {
-        var end = TimeMark.after(settings.patience());
+    void awaitSocket(String programName, Role role, Path socket) {
+        var deadline = TimeMark.after(settings.timeout());
         while (!Files.exists(socket)) {
-            checkAborted.run();
-            if (LeashStatus.read(replica.files().leashStatus(role))
-                    .map(LeashStatus::isOver)
+            abortCheck.run();
+            if (WatchdogStatus.read(replica.files().watchdogStatus(role))
+                    .map(WatchdogStatus::hasExited)
                     .orElse(true)) {
-                throw ended(program, role);
+                throw earlyExitError(programName, role);
             }
-            if (end.hasPassed() || !Waiting.millis(2)) {
+            if (deadline.hasPassed() || !Await.sleepMillis(2)) {
                 throw new HypervisorException(
-                        program
+                        programName
                                 + " did not open its socket within "
-                                + settings.patience().toSeconds()
+                                + settings.timeout().toSeconds()
                                 + " s. The server is overloaded or its storage is not responding.",
                         true);
             }
         }
     }
 
-    QmpClient connect(String program, Role role, Connect connect) {
-        awaitSocket(program, role, replica.files().qmp(role));
+    QmpClient connect(String programName, Role role, QmpConnector connector) {
+        awaitSocket(programName, role, replica.files().qmpSocket(role));
         try {
-            return connect.with(settings.patience());
+            return connector.connect(settings.timeout());
         } catch (QmpException e) {
             throw new HypervisorException(
-                    program + " is not responding on QMP: " + e.getMessage() + "; " + words(role),
+                    programName + " is not responding on QMP: " + e.getMessage() + "; " + logTail(role),
                     true);
         }
     }
 
-    HypervisorException ended(String program, Role role) {
+    HypervisorException earlyExitError(String programName, Role role) {
         var status =
-                LeashStatus.read(replica.files().leashStatus(role))
-                        .map(LeashStatus::words)
+                WatchdogStatus.read(replica.files().watchdogStatus(role))
+                        .map(WatchdogStatus::exitDescription)
                         .orElse("cause unknown");
         return new HypervisorException(
-                program + " exited during startup (" + status + "): " + words(role), true);
+                programName + " exited during startup (" + status + "): " + logTail(role), true);
     }
 
-    private String words(Role role) {
-        return replica.files().lastWords(role);
+    private String logTail(Role role) {
+        return replica.files().logTail(role);
     }
 }

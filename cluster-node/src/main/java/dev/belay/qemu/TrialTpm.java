@@ -4,12 +4,12 @@ import dev.belay.model.VmSpec;
 import dev.belay.os.BootClock;
 import dev.belay.os.Directories;
 import dev.belay.os.Tool;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.libvirt.Definition;
-import dev.belay.qemu.replica.Grant;
-import dev.belay.qemu.replica.Grants;
-import dev.belay.qemu.replica.LeashStatus;
+import dev.belay.qemu.libvirt.DomainDefinition;
+import dev.belay.qemu.replica.AccessGrant;
+import dev.belay.qemu.replica.AccessGrants;
+import dev.belay.qemu.replica.WatchdogStatus;
 import dev.belay.qemu.replica.TpmEmulator;
 import dev.belay.replica.HypervisorException;
 import java.io.Closeable;
@@ -37,8 +37,8 @@ public final class TrialTpm implements Closeable {
     private final QemuSettings settings;
     private final Path directory = Files.createTempDirectory(Path.of("/run"), "belay-tpm-");
     private final Path stateDirectory = directory.resolve("state");
-    private final Path control = directory.resolve("leash");
-    private final Path log = directory.resolve("log");
+    private final Path watchdogSocket = directory.resolve("leash");
+    private final Path logFile = directory.resolve("log");
 
     private TrialTpm(QemuSettings settings) throws IOException {
         this.settings = settings;
@@ -50,7 +50,7 @@ public final class TrialTpm implements Closeable {
             throws IOException {
         var command = new ArrayList<>(TpmEmulator.command(settings, spec, socket));
         // This fails on a server whose swtpm could not load the real state.
-        Definition.of(spec)
+        DomainDefinition.of(spec)
                 .tpmProfile()
                 .ifPresent(name -> command.addAll(List.of("--profile", "name=" + name)));
         var tpm = new TrialTpm(settings);
@@ -64,50 +64,50 @@ public final class TrialTpm implements Closeable {
     }
 
     /** Fails unless the emulator can load a copy of this state file. */
-    public static void requireLoads(QemuSettings settings, VmSpec spec, Path state)
+    public static void requireLoadable(QemuSettings settings, VmSpec spec, Path stateFile)
             throws IOException {
         try (var tpm = new TrialTpm(settings)) {
-            setMode(Files.copy(state, tpm.stateDirectory.resolve("tpm2-00.permall")), "rw-r--r--");
+            setMode(Files.copy(stateFile, tpm.stateDirectory.resolve("tpm2-00.permall")), "rw-r--r--");
             var socket = tpm.directory.resolve("tpm.sock");
             var command = TpmEmulator.command(settings, spec, socket);
             tpm.start(command, socket);
-            if (!initializes(socket)) {
+            if (!tryInitialize(socket)) {
                 throw new HypervisorException(
                         "%s cannot load the TPM state in %s: %s. If swtpm 0.10 or later wrote it, add its <profile> to the TPM's <backend> with virsh edit. Otherwise suspend BitLocker or similar, and replace the TPM."
-                                .formatted(command.getFirst(), state, tpm.firstMessage()),
+                                .formatted(command.getFirst(), stateFile, tpm.firstLogLine()),
                         false);
             }
         }
     }
 
-    private void start(List<String> emulator, Path socket) throws IOException {
-        var command = new ArrayList<>(List.of(settings.leash().toString()));
-        command.addAll(List.of("--socket", control.toString(), "--status", control + ".status"));
-        command.addAll(List.of("--log", log.toString(), "--directory", stateDirectory.toString()));
+    private void start(List<String> emulatorCommand, Path socket) throws IOException {
+        var command = new ArrayList<>(List.of(settings.watchdog().toString()));
+        command.addAll(List.of("--socket", watchdogSocket.toString(), "--status", watchdogSocket + ".status"));
+        command.addAll(List.of("--log", logFile.toString(), "--directory", stateDirectory.toString()));
         command.addAll(
                 List.of("--deadline", String.valueOf(BootClock.nanos() + LIFETIME.toNanos())));
-        if (settings.confinement().enabled() && Confinement.obstacle(settings).isEmpty()) {
-            var grants = new Grants(directory.resolve("grants"));
+        if (settings.confinement().enabled() && Confinement.findProblem(settings).isEmpty()) {
+            var grants = new AccessGrants(directory.resolve("grants"));
             grants.reset(true);
-            grants.set("own", List.of(Grant.socket(socket)));
+            grants.set("own", List.of(AccessGrant.socket(socket)));
             command.addAll(List.of("--confine", grants.file().toString()));
         }
         command.add("--");
-        command.addAll(emulator);
-        var result = Tool.run(settings.patience(), command);
-        if (!result.ok()
-                || !Waiting.until(settings.patience(), () -> hasExited() || accepts(socket))
+        command.addAll(emulatorCommand);
+        var result = Tool.run(settings.timeout(), command);
+        if (!result.isSuccess()
+                || !Await.until(settings.timeout(), () -> hasExited() || isListening(socket))
                 || hasExited()) {
             throw new HypervisorException(
                     "The TPM emulator %s did not start: %s. A TPM with a <profile> requires swtpm 0.10 or later on each server."
                             .formatted(
-                                    emulator.getFirst(),
-                                    result.ok() ? firstMessage() : result.complaint()),
+                                    emulatorCommand.getFirst(),
+                                    result.isSuccess() ? firstLogLine() : result.errorMessage()),
                     true);
         }
     }
 
-    private static boolean accepts(Path socket) {
+    private static boolean isListening(Path socket) {
         try (var _ = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {
             return true;
         } catch (IOException _) {
@@ -115,7 +115,7 @@ public final class TrialTpm implements Closeable {
         }
     }
 
-    private static boolean initializes(Path socket) {
+    private static boolean tryInitialize(Path socket) {
         try (var channel = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {
             channel.write(ByteBuffer.allocate(2 * Integer.BYTES).putInt(0, CMD_INIT));
             return new DataInputStream(Channels.newInputStream(channel)).readInt() == 0;
@@ -125,11 +125,11 @@ public final class TrialTpm implements Closeable {
     }
 
     private boolean hasExited() {
-        return LeashStatus.read(Path.of(control + ".status")).map(LeashStatus::isOver).orElse(true);
+        return WatchdogStatus.read(Path.of(watchdogSocket + ".status")).map(WatchdogStatus::hasExited).orElse(true);
     }
 
-    private String firstMessage() throws IOException {
-        try (var lines = Files.lines(log, StandardCharsets.ISO_8859_1)) {
+    private String firstLogLine() throws IOException {
+        try (var lines = Files.lines(logFile, StandardCharsets.ISO_8859_1)) {
             return lines.findFirst().orElse("no reason given").replaceFirst("\\.$", "");
         }
     }
@@ -144,9 +144,9 @@ public final class TrialTpm implements Closeable {
         boolean interrupted = Thread.interrupted();
         try {
             Tool.run(
-                    settings.patience(),
-                    List.of(settings.leash().toString(), "--tell", control.toString(), "kill"));
-            Waiting.until(settings.patience(), this::hasExited);
+                    settings.timeout(),
+                    List.of(settings.watchdog().toString(), "--tell", watchdogSocket.toString(), "kill"));
+            Await.until(settings.timeout(), this::hasExited);
             Directories.delete(directory);
         } finally {
             if (interrupted) {

@@ -18,52 +18,52 @@ import java.util.function.LongConsumer;
 /**
  * A file as it was written.
  *
- * @param sum SHA-256 of its bytes, in hexadecimal
+ * @param checksum SHA-256 of its bytes, in hexadecimal
  */
-record WrittenImage(long bytes, String sum) {
-    private static final int BLOCK = 64 * 1024;
+record WrittenImage(long bytes, String checksum) {
+    private static final int BLOCK_BYTES = 64 * 1024;
 
     /**
      * If gigabytes waited in memory to be written at once, the disk would answer nobody for
      * seconds, and count as one that has failed.
      */
-    private static final long WRITTEN_AT_ONCE = 16L << 20;
+    private static final long MAX_UNFLUSHED_BYTES = 16L << 20;
 
     /**
      * Returns when all is on the disk.
      *
-     * @param expected so many bytes; more than that are not written
+     * @param expectedBytes so many bytes; more than that are not written
      * @param progress gets the bytes written so far, after each block
      */
-    static WrittenImage copy(InputStream from, Path to, long expected, LongConsumer progress)
+    static WrittenImage copy(InputStream from, Path to, long expectedBytes, LongConsumer progress)
             throws IOException {
-        var sum = NativeDigest.of("SHA-256");
+        var digest = NativeDigest.of("SHA-256");
         long bytes = 0;
-        long forced = 0;
+        long flushedBytes = 0;
         try (var file =
                 FileChannel.open(to, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
-            var block = new byte[BLOCK];
-            for (int n = from.read(block); n >= 0 && bytes <= expected; n = from.read(block)) {
-                sum.update(block, 0, n);
-                var left = ByteBuffer.wrap(block, 0, n);
-                while (left.hasRemaining()) {
-                    bytes += file.write(left);
+            var block = new byte[BLOCK_BYTES];
+            for (int n = from.read(block); n >= 0 && bytes <= expectedBytes; n = from.read(block)) {
+                digest.update(block, 0, n);
+                var buffer = ByteBuffer.wrap(block, 0, n);
+                while (buffer.hasRemaining()) {
+                    bytes += file.write(buffer);
                 }
-                if (bytes - forced >= WRITTEN_AT_ONCE) {
+                if (bytes - flushedBytes >= MAX_UNFLUSHED_BYTES) {
                     file.force(false);
-                    forced = bytes;
+                    flushedBytes = bytes;
                 }
                 progress.accept(bytes);
             }
             file.force(true);
         }
-        return new WrittenImage(bytes, HexFormat.of().formatHex(sum.digest()));
+        return new WrittenImage(bytes, HexFormat.of().formatHex(digest.digest()));
     }
 
     /** Reads a file that another program has written, and returns when all of it is on the disk. */
     static WrittenImage of(Path file, Consumer<ByteCount> progress) throws IOException {
         DurableFile.force(file);
-        var sum = Checksum.of(file, Checksum.bytesOf(Files.size(file), progress));
-        return new WrittenImage(sum.bytes(), sum.sha256());
+        var checksum = Checksum.of(file, Checksum.cumulativeProgress(Files.size(file), progress));
+        return new WrittenImage(checksum.bytes(), checksum.sha256());
     }
 }

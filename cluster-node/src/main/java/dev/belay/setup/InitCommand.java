@@ -2,7 +2,7 @@ package dev.belay.setup;
 
 import dev.belay.config.SavedMembers;
 import dev.belay.model.ServerName;
-import dev.belay.node.OwnTunnel;
+import dev.belay.node.LocalTunnel;
 import dev.belay.tunnel.TunnelPlan;
 import dev.belay.tunnel.WireGuard;
 import java.io.IOException;
@@ -26,58 +26,58 @@ public final class InitCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Mixin private final MachineOptions machine;
+    @Mixin private final MachineOptions machineOptions;
 
     @Option(
             names = "--encrypted",
             description =
                     "Encrypt cluster traffic, and fail if that is not possible. By default, traffic is encrypted if the kernel supports WireGuard and the address is IPv4")
-    private boolean encrypted;
+    private boolean requireEncryption;
 
     @Option(
             names = "--unencrypted",
             description =
                     "Do not encrypt cluster traffic, so that machines without WireGuard can join")
-    private boolean unencrypted;
+    private boolean disableEncryption;
 
     public InitCommand() {
-        this(LocalHost::has);
+        this(LocalHost::isLocalAddress);
     }
 
-    InitCommand(Predicate<String> isOwnAddress) {
-        machine = new MachineOptions(isOwnAddress);
+    InitCommand(Predicate<String> isLocalAddress) {
+        machineOptions = new MachineOptions(isLocalAddress);
     }
 
     @Override
     public Integer call() throws InterruptedException {
-        var line = spec.commandLine();
-        return LocalHost.told(
-                line.getErr(),
+        var commandLine = spec.commandLine();
+        return LocalHost.runAndReport(
+                commandLine.getErr(),
                 () -> {
-                    var folder = LocalHost.freshDataFolder(machine.config());
-                    TunnelSetup.clear();
-                    var self = machine.self();
-                    var address = machine.address(LocalHost::onlyAddress);
-                    found(folder, self, address);
-                    line.getErr().println(LocalHost.console(machine.config(), address));
-                    line.getErr().println("Starting node " + self + " …");
-                    line.getErr().flush();
-                    var out = line.getOut();
+                    var dataDir = LocalHost.requireUnusedDataDir(machineOptions.configFile());
+                    TunnelSetup.removeStaleTunnel();
+                    var self = machineOptions.nodeName();
+                    var address = machineOptions.address(LocalHost::detectAddress);
+                    initializeCluster(dataDir, self, address);
+                    commandLine.getErr().println(LocalHost.webConsoleHint(machineOptions.configFile(), address));
+                    commandLine.getErr().println("Starting node " + self + " …");
+                    commandLine.getErr().flush();
+                    var out = commandLine.getOut();
                     out.printf(
                             "%s is now a single-node cluster, with no failover yet. %s%n",
-                            self, next());
+                            self, startNodeAndDescribeNextStep());
                     out.flush();
                 });
     }
 
     /** What to do next: on this machine, or on another one. */
-    private String next() throws IOException, InterruptedException {
-        var undone = LocalHost.startNode(machine.config());
-        if (undone.isPresent()) {
-            return undone.get() + ". Then, to add another machine: belay server add";
+    private String startNodeAndDescribeNextStep() throws IOException, InterruptedException {
+        var manualStep = LocalHost.startNode(machineOptions.configFile());
+        if (manualStep.isPresent()) {
+            return manualStep.get() + ". Then, to add another machine: belay server add";
         }
-        var node = new LocalNode(LocalHost.number(machine.config(), "belay.http.port"));
-        return node.answer("POST", "/servers")
+        var localNode = new LocalNodeClient(LocalHost.intSetting(machineOptions.configFile(), "belay.http.port"));
+        return localNode.requestWithRetry("POST", "/servers")
                 .map(ticket ->
                         "On the next machine, within an hour:  belay join %s %s"
                                 .formatted(
@@ -86,13 +86,13 @@ public final class InitCommand implements Callable<Integer> {
                 .orElse("The node is not responding yet. See: journalctl -u belay-node");
     }
 
-    private void found(Path folder, ServerName self, String own) throws IOException {
-        boolean encrypts = shallEncrypt(own);
-        LocalHost.configure(machine.config());
-        (encrypts ? TunnelPlan.OF_A_FOUNDER : TunnelPlan.NONE)
-                .write(folder.resolve(OwnTunnel.FOLDER).resolve("peers"));
-        SavedMembers.founder(self, own).write(folder);
-        if (encrypts) {
+    private void initializeCluster(Path dataDir, ServerName self, String address) throws IOException {
+        boolean useEncryption = shouldEncrypt(address);
+        LocalHost.writeConfigIfMissing(machineOptions.configFile());
+        (useEncryption ? TunnelPlan.BOOTSTRAP : TunnelPlan.NONE)
+                .write(dataDir.resolve(LocalTunnel.DIRECTORY).resolve("peers"));
+        SavedMembers.forFounder(self, address).write(dataDir);
+        if (useEncryption) {
             spec.commandLine()
                     .getErr()
                     .println(
@@ -101,35 +101,35 @@ public final class InitCommand implements Callable<Integer> {
     }
 
     /** Unasked only where the kernel does it: a program would take too much from the VMs. */
-    private boolean shallEncrypt(String own) {
-        if (encrypted && unencrypted) {
-            throw new LocalHost.Refusal("--encrypted and --unencrypted are mutually exclusive");
+    private boolean shouldEncrypt(String address) {
+        if (requireEncryption && disableEncryption) {
+            throw new LocalHost.SetupException("--encrypted and --unencrypted are mutually exclusive");
         }
-        if (unencrypted) {
+        if (disableEncryption) {
             return false;
         }
-        boolean isUsable = TunnelSetup.isUsable(own);
-        var here = TunnelSetup.here(machine.config());
-        if (!encrypted) {
-            boolean encrypts = isUsable && here.engine() == WireGuard.Engine.KERNEL;
-            if (!encrypts) {
+        boolean isIpv4 = TunnelSetup.resolvesToIpv4(address);
+        var wireGuard = TunnelSetup.detectWireGuard(machineOptions.configFile());
+        if (!requireEncryption) {
+            boolean useEncryption = isIpv4 && wireGuard.implementation() == WireGuard.Implementation.KERNEL;
+            if (!useEncryption) {
                 spec.commandLine()
                         .getErr()
                         .printf(
                                 "WARNING: Cluster traffic is NOT encrypted because %s. After fixing this, run: belay cluster encrypt%n",
-                                isUsable ? here.why() : "encryption requires IPv4");
+                                isIpv4 ? wireGuard.reason() : "encryption requires IPv4");
             }
-            return encrypts;
+            return useEncryption;
         }
-        if (!isUsable) {
-            throw new LocalHost.Refusal(
+        if (!isIpv4) {
+            throw new LocalHost.SetupException(
                     "Encryption requires IPv4, but this machine's address is %s. Specify an IPv4 address with --address"
-                            .formatted(own));
+                            .formatted(address));
         }
-        if (!here.works()) {
-            throw new LocalHost.Refusal(
+        if (!wireGuard.isAvailable()) {
+            throw new LocalHost.SetupException(
                     "Cannot encrypt cluster traffic because %s. %s"
-                            .formatted(here.why(), here.remedy().orElse("")));
+                            .formatted(wireGuard.reason(), wireGuard.remedy().orElse("")));
         }
         return true;
     }

@@ -7,10 +7,10 @@ import dev.belay.config.HostAddress;
 import dev.belay.config.SavedMembers;
 import dev.belay.feature.membership.JoinPort;
 import dev.belay.model.ServerName;
-import dev.belay.node.OwnTunnel;
-import dev.belay.setup.LocalHost.Refusal;
+import dev.belay.node.LocalTunnel;
+import dev.belay.setup.LocalHost.SetupException;
 import dev.belay.tls.Fingerprint;
-import dev.belay.tls.Trust;
+import dev.belay.tls.ClientTls;
 import java.io.IOException;
 import java.net.DatagramSocket;
 import java.net.InetSocketAddress;
@@ -35,10 +35,10 @@ import picocli.CommandLine.Spec;
             "Run 'belay server add' on an existing node to get the full command, including the address and token."
         })
 public final class JoinCommand implements Callable<Integer> {
-    private static final Duration PATIENCE = Duration.ofSeconds(15);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(15);
 
     /** A node that hears others is ready by then, unless the machine is busy. */
-    private static final Duration SOON = Duration.ofSeconds(20);
+    private static final Duration EXPECTED_READY_TIME = Duration.ofSeconds(20);
 
     @Spec
     private CommandSpec spec;
@@ -47,7 +47,7 @@ public final class JoinCommand implements Callable<Integer> {
             index = "0",
             paramLabel = "<address>",
             description = "Address of an existing node on the cluster network")
-    private String node = "";
+    private String seedAddress = "";
 
     @Parameters(
             index = "1",
@@ -62,123 +62,123 @@ public final class JoinCommand implements Callable<Integer> {
             names = "--instead-of",
             paramLabel = "<name>",
             description = "Replace the named node and remove it from the cluster")
-    private Optional<String> insteadOf = Optional.empty();
+    private Optional<String> replacedNode = Optional.empty();
 
-    @Mixin private final MachineOptions machine;
+    @Mixin private final MachineOptions machineOptions;
 
     public JoinCommand() {
-        this(LocalHost::has);
+        this(LocalHost::isLocalAddress);
     }
 
-    JoinCommand(Predicate<String> isOwnAddress) {
-        machine = new MachineOptions(isOwnAddress);
+    JoinCommand(Predicate<String> isLocalAddress) {
+        machineOptions = new MachineOptions(isLocalAddress);
     }
 
     @Override
     public Integer call() throws InterruptedException {
-        var line = spec.commandLine();
-        return LocalHost.told(
-                line.getErr(),
+        var commandLine = spec.commandLine();
+        return LocalHost.runAndReport(
+                commandLine.getErr(),
                 () -> {
-                    var config = machine.config();
-                    var folder = LocalHost.freshDataFolder(config);
-                    TunnelSetup.clear();
-                    var self = machine.self();
-                    var port = LocalHost.number(config, "belay.cluster.join-port");
-                    var own = machine.address(() -> wayTo(node, port));
-                    var tunnel = folder.resolve(OwnTunnel.FOLDER);
-                    var welcome = ask(port, self, own, TunnelSetup.keyForJoining(config, tunnel));
-                    TunnelSetup.plan(welcome, self).write(tunnel.resolve("peers"));
-                    LocalHost.configure(config);
-                    SavedMembers.joined(self, welcome).write(folder);
-                    say(LocalHost.console(config, own));
-                    say("Added %s to the cluster. Starting the node …".formatted(self));
-                    var out = line.getOut();
-                    out.println(next(self, welcome.getConfigList("nodes").size()));
+                    var configFile = machineOptions.configFile();
+                    var dataDir = LocalHost.requireUnusedDataDir(configFile);
+                    TunnelSetup.removeStaleTunnel();
+                    var self = machineOptions.nodeName();
+                    var port = LocalHost.intSetting(configFile, "belay.cluster.join-port");
+                    var localAddress = machineOptions.address(() -> sourceAddressFor(seedAddress, port));
+                    var tunnelDir = dataDir.resolve(LocalTunnel.DIRECTORY);
+                    var response = requestJoin(port, self, localAddress, TunnelSetup.publicKeyForJoining(configFile, tunnelDir));
+                    TunnelSetup.initialPlan(response, self).write(tunnelDir.resolve("peers"));
+                    LocalHost.writeConfigIfMissing(configFile);
+                    SavedMembers.fromJoinResponse(self, response).write(dataDir);
+                    printProgress(LocalHost.webConsoleHint(configFile, localAddress));
+                    printProgress("Added %s to the cluster. Starting the node …".formatted(self));
+                    var out = commandLine.getOut();
+                    out.println(startNodeAndDescribeResult(self, response.getConfigList("nodes").size()));
                     out.flush();
                 });
     }
 
-    private String next(ServerName self, int nodes) throws IOException, InterruptedException {
-        var undone = LocalHost.startNode(machine.config());
-        if (undone.isPresent()) {
-            return "%s has joined the cluster. %s".formatted(self, undone.get());
+    private String startNodeAndDescribeResult(ServerName self, int nodeCount) throws IOException, InterruptedException {
+        var manualStep = LocalHost.startNode(machineOptions.configFile());
+        if (manualStep.isPresent()) {
+            return "%s has joined the cluster. %s".formatted(self, manualStep.get());
         }
-        var own = new LocalNode(LocalHost.number(machine.config(), "belay.http.port"));
-        if (own.answer("GET", "/health/ready", SOON).isEmpty()) {
-            var suspicion = TunnelSetup.suspicion(machine.config());
-            suspicion.ifPresent(this::say);
-            if (own.answer("GET", "/health/ready").isEmpty()) {
+        var localNode = new LocalNodeClient(LocalHost.intSetting(machineOptions.configFile(), "belay.http.port"));
+        if (localNode.requestWithRetry("GET", "/health/ready", EXPECTED_READY_TIME).isEmpty()) {
+            var firewallHint = TunnelSetup.firewallHint(machineOptions.configFile());
+            firewallHint.ifPresent(this::printProgress);
+            if (localNode.requestWithRetry("GET", "/health/ready").isEmpty()) {
                 return "%s has joined the cluster but is not ready yet. %s"
-                        .formatted(self, suspicion.orElse("See: journalctl -u belay-node"));
+                        .formatted(self, firewallHint.orElse("See: journalctl -u belay-node"));
             }
         }
-        return nodes == 2
+        return nodeCount == 2
                 ? "%s is up. Two nodes cannot break a tie, so only one of them votes. To add a third server or a witness: belay server add"
                         .formatted(self)
                 : self + " is up.";
     }
 
-    private void say(String line) {
+    private void printProgress(String line) {
         spec.commandLine().getErr().println(line);
         spec.commandLine().getErr().flush();
     }
 
     /** The address from which this machine would talk to that one; nothing is sent. */
-    private static String wayTo(String node, int port) throws IOException {
+    private static String sourceAddressFor(String seedAddress, int port) throws IOException {
         try (var socket = new DatagramSocket()) {
-            socket.connect(new InetSocketAddress(HostAddress.alone(node), port));
+            socket.connect(new InetSocketAddress(HostAddress.withoutBrackets(seedAddress), port));
             return socket.getLocalAddress().getHostAddress();
         } catch (java.io.UncheckedIOException | IllegalArgumentException e) {
-            throw new Refusal("No route to " + node + ". Check the address");
+            throw new SetupException("No route to " + seedAddress + ". Check the address");
         }
     }
 
-    private Config ask(int port, ServerName self, String own, Optional<String> key)
+    private Config requestJoin(int port, ServerName self, String localAddress, Optional<String> tunnelKey)
             throws IOException, InterruptedException {
         var body = ApiClient.MAPPER.createObjectNode();
-        int dot = token.indexOf('.');
-        if (dot < 0) {
+        int dotIndex = token.indexOf('.');
+        if (dotIndex < 0) {
             // Without the fingerprint behind the dot anybody could stand between, and take it.
-            throw new Refusal(
+            throw new SetupException(
                     "The token is incomplete. Enter the command exactly as 'belay server add' printed it");
         }
-        body.put("token", token.substring(0, dot));
+        body.put("token", token.substring(0, dotIndex));
         body.put("name", self.value());
-        body.put("address", own);
+        body.put("address", localAddress);
         body.put("witness", witness);
-        insteadOf.ifPresent(other -> body.put("insteadOf", other));
-        key.ifPresent(half -> {
-            body.put("key", half);
-            body.put("keyAddress", OwnTunnel.numeric(own).orElse(own));
+        replacedNode.ifPresent(name -> body.put("insteadOf", name));
+        tunnelKey.ifPresent(publicKey -> {
+            body.put("key", publicKey);
+            body.put("keyAddress", LocalTunnel.resolve(localAddress).orElse(localAddress));
         });
         var uri =
                 URI.create(
                         "https://%s:%d%s"
-                                .formatted(HostAddress.beforePort(node), port, JoinPort.PATH));
-        var trust = Trust.only(Optional.of(Fingerprint.typed(token.substring(dot + 1))));
+                                .formatted(HostAddress.withBrackets(seedAddress), port, JoinPort.PATH));
+        var pinnedTls = ClientTls.pinnedTo(Optional.of(Fingerprint.parse(token.substring(dotIndex + 1))));
         try {
-            var client = new ApiClient.Direct(PATIENCE, PATIENCE, Optional.of(trust));
-            var answer = client.send("POST", uri, Optional.of(ApiClient.Content.json(body)));
-            var said = answer.body();
-            if (answer.status() == 200 && said.isObject()) {
+            var client = new ApiClient.SingleRequestClient(REQUEST_TIMEOUT, REQUEST_TIMEOUT, Optional.of(pinnedTls));
+            var response = client.send("POST", uri, Optional.of(ApiClient.Content.json(body)));
+            var json = response.body();
+            if (response.status() == 200 && json.isObject()) {
                 // The roster and the tunnel plan are read from a Config.
-                return ConfigFactory.parseString(answer.text());
+                return ConfigFactory.parseString(response.text());
             }
-            if (said.hasNonNull("detail") && said.hasNonNull("hint")) {
-                throw new Refusal(said.get("detail").asText() + " " + said.get("hint").asText());
+            if (json.hasNonNull("detail") && json.hasNonNull("hint")) {
+                throw new SetupException(json.get("detail").asText() + " " + json.get("hint").asText());
             }
-            throw new Refusal(
+            throw new SetupException(
                     "%s responded, but is not a Belay node that accepts join requests. Check the address"
-                            .formatted(node));
+                            .formatted(seedAddress));
         } catch (SSLHandshakeException e) {
-            throw new Refusal(
+            throw new SetupException(
                     "%s did not issue this token, or the token is mistyped. Enter the command exactly as 'belay server add' printed it"
-                            .formatted(node));
+                            .formatted(seedAddress));
         } catch (IOException e) {
-            throw new Refusal(
+            throw new SetupException(
                     "%s port %d is not responding (%s). Specify a running node, and check connectivity on the cluster network"
-                            .formatted(node, port, String.valueOf(e.getMessage())));
+                            .formatted(seedAddress, port, String.valueOf(e.getMessage())));
         }
     }
 }

@@ -25,7 +25,7 @@ import java.util.stream.Stream;
 
 /** This machine and its files, before it is a node: for {@code belay init} and {@code join}. */
 final class LocalHost {
-    static final String CONFIGURATION =
+    static final String CONFIG_TEMPLATE =
             """
             # Settings for this node. Membership is stored in the cluster log. Reference: %s
             belay {
@@ -35,8 +35,8 @@ final class LocalHost {
             """;
 
     /** Why the command cannot do what it should, and what to do. */
-    static final class Refusal extends RuntimeException {
-        Refusal(String message) {
+    static final class SetupException extends RuntimeException {
+        SetupException(String message) {
             super(message);
         }
     }
@@ -44,16 +44,16 @@ final class LocalHost {
     private LocalHost() {}
 
     /** What a command does. */
-    interface Errand {
+    interface Action {
         void run() throws IOException, InterruptedException;
     }
 
     /** Runs a command's work, and says in a sentence why it did nothing; the exit code. */
-    static int told(PrintWriter err, Errand errand) throws InterruptedException {
+    static int runAndReport(PrintWriter err, Action action) throws InterruptedException {
         try {
-            errand.run();
+            action.run();
             return 0;
-        } catch (Refusal | IOException | ConfigException e) {
+        } catch (SetupException | IOException | ConfigException e) {
             err.println("belay: " + e.getMessage());
             err.flush();
             return 1;
@@ -61,11 +61,11 @@ final class LocalHost {
     }
 
     /** The name that somebody gave, or this machine's own. */
-    static ServerName name(Optional<String> given) {
+    static ServerName nodeName(Optional<String> explicitName) {
         try {
-            return new ServerName(given.orElseGet(LocalHost::hostName));
+            return new ServerName(explicitName.orElseGet(LocalHost::hostName));
         } catch (IllegalArgumentException e) {
-            throw new Refusal(e.getMessage() + ". Choose another name with --name");
+            throw new SetupException(e.getMessage() + ". Choose another name with --name");
         }
     }
 
@@ -81,72 +81,72 @@ final class LocalHost {
     }
 
     /** Whose data folder this is, with a machine that is in no cluster yet. */
-    static Path freshDataFolder(Path file) throws IOException {
+    static Path requireUnusedDataDir(Path configFile) throws IOException {
         var config =
-                (Files.exists(file)
-                                ? ConfigFactory.parseFile(file.toFile())
+                (Files.exists(configFile)
+                                ? ConfigFactory.parseFile(configFile.toFile())
                                 : ConfigFactory.empty())
                         .withFallback(ConfigFactory.parseResources("belay-defaults.conf"))
                         .resolve();
         if (!config.getList("belay.cluster.nodes").isEmpty()) {
-            throw new Refusal(
+            throw new SetupException(
                     "This machine is already set up: %s lists nodes in cluster.nodes. Start the node, or remove the list"
-                            .formatted(file));
+                            .formatted(configFile));
         }
-        var folder = Path.of(config.getString("belay.node.data-dir"));
-        var known = SavedMembers.read(folder);
-        if (known.isPresent()) {
-            throw new Refusal(
+        var dataDir = Path.of(config.getString("belay.node.data-dir"));
+        var members = SavedMembers.read(dataDir);
+        if (members.isPresent()) {
+            throw new SetupException(
                     "This machine is already node %s in a %d-node cluster. To start over, stop the node and empty %s"
-                            .formatted(known.get().self(), known.get().nodes().size(), folder));
+                            .formatted(members.get().self(), members.get().nodes().size(), dataDir));
         }
-        if (Files.exists(folder.resolve("node-name"))) {
-            throw new Refusal(
+        if (Files.exists(dataDir.resolve("node-name"))) {
+            throw new SetupException(
                     "%s already contains node data. To start over, stop the node and empty that directory"
-                            .formatted(folder));
+                            .formatted(dataDir));
         }
-        return folder;
+        return dataDir;
     }
 
     /** A setting, with the defaults. */
-    static int number(Path file, String key) {
-        return settings(file).getInt(key);
+    static int intSetting(Path configFile, String key) {
+        return loadConfig(configFile).getInt(key);
     }
 
-    static String text(Path file, String key) {
-        return settings(file).getString(key);
+    static String stringSetting(Path configFile, String key) {
+        return loadConfig(configFile).getString(key);
     }
 
-    private static Config settings(Path file) {
-        return (Files.exists(file) ? ConfigFactory.parseFile(file.toFile()) : ConfigFactory.empty())
+    private static Config loadConfig(Path configFile) {
+        return (Files.exists(configFile) ? ConfigFactory.parseFile(configFile.toFile()) : ConfigFactory.empty())
                 .withFallback(ConfigFactory.parseResources("belay-defaults.conf"))
                 .resolve();
     }
 
     /** Writes the configuration if there is none. */
-    static void configure(Path file) throws IOException {
-        if (!Files.exists(file)) {
-            Files.createDirectories(file.toAbsolutePath().getParent());
-            Files.writeString(file, CONFIGURATION.formatted(Manual.page("configuration.md")));
+    static void writeConfigIfMissing(Path configFile) throws IOException {
+        if (!Files.exists(configFile)) {
+            Files.createDirectories(configFile.toAbsolutePath().getParent());
+            Files.writeString(configFile, CONFIG_TEMPLATE.formatted(Manual.pagePath("configuration.md")));
         }
     }
 
     /** The address by which other machines reach this one, if there is only one that may be it. */
-    static String onlyAddress() throws IOException {
-        var found = addresses();
-        if (found.size() == 1) {
-            return found.getFirst();
+    static String detectAddress() throws IOException {
+        var candidates = candidateAddresses();
+        if (candidates.size() == 1) {
+            return candidates.getFirst();
         }
-        throw new Refusal(
-                found.isEmpty()
+        throw new SetupException(
+                candidates.isEmpty()
                         ? "This machine has no address that other nodes can reach. Assign one on the cluster network first"
                         : "This machine has several addresses. Specify the one on the cluster network: --address "
-                                + String.join(", or --address ", found));
+                                + String.join(", or --address ", candidates));
     }
 
-    private static List<String> addresses() throws IOException {
+    private static List<String> candidateAddresses() throws IOException {
         return NetworkInterface.networkInterfaces()
-                .filter(LocalHost::isCard)
+                .filter(LocalHost::isExternalNic)
                 .flatMap(NetworkInterface::inetAddresses)
                 .filter(Inet4Address.class::isInstance)
                 .map(InetAddress::getHostAddress)
@@ -158,30 +158,30 @@ final class LocalHost {
      * Bridges of containers and the like have addresses that only this machine reaches, and Belay's
      * tunnel has another card's.
      */
-    private static boolean isCard(NetworkInterface card) {
+    private static boolean isExternalNic(NetworkInterface nic) {
         try {
-            return card.isUp()
-                    && !card.isLoopback()
+            return nic.isUp()
+                    && !nic.isLoopback()
                     && Stream.of("docker", "veth", "virbr", "br-", "belay0")
-                            .noneMatch(card.getName()::startsWith);
+                            .noneMatch(nic.getName()::startsWith);
         } catch (IOException e) {
             return false;
         }
     }
 
     /** Whether a node on this machine could listen there. */
-    static boolean has(String address) {
-        try (var _ = new DatagramSocket(new InetSocketAddress(HostAddress.alone(address), 0))) {
+    static boolean isLocalAddress(String address) {
+        try (var _ = new DatagramSocket(new InetSocketAddress(HostAddress.withoutBrackets(address), 0))) {
             return true;
         } catch (IOException _) {
             return false;
         }
     }
 
-    static String checked(String address) {
-        HostAddress.faultOfJoining(address)
-                .ifPresent(fault -> {
-                    throw new Refusal("--address: " + fault);
+    static String requireValidAddress(String address) {
+        HostAddress.validateJoinAddress(address)
+                .ifPresent(error -> {
+                    throw new SetupException("--address: " + error);
                 });
         return address;
     }
@@ -190,40 +190,40 @@ final class LocalHost {
      * Starts this machine's node where systemd does that, with the usual configuration. Returns
      * what somebody else has to do for that; empty: nothing.
      */
-    static Optional<String> startNode(Path config) throws InterruptedException {
+    static Optional<String> startNode(Path configFile) throws InterruptedException {
         if (System.getenv("BELAY_CONTAINER") != null) {
             return Optional.of("Start the node's container now");
         }
         var unit = "belay-node";
-        boolean isUsual = config.equals(Path.of(NodeCommand.USUAL_CONFIG));
-        if (!isUsual
+        boolean isDefaultConfig = configFile.equals(Path.of(NodeCommand.DEFAULT_CONFIG));
+        if (!isDefaultConfig
                 || !Files.exists(Path.of("/run/systemd/system"))
-                || !run(List.of("systemctl", "cat", unit))) {
+                || !tryRun(List.of("systemctl", "cat", unit))) {
             return Optional.of(
-                    "Start the node now: belay node" + (isUsual ? "" : " --config " + config));
+                    "Start the node now: belay node" + (isDefaultConfig ? "" : " --config " + configFile));
         }
-        return run(List.of("systemctl", "enable", "--now", unit))
+        return tryRun(List.of("systemctl", "enable", "--now", unit))
                 ? Optional.empty()
                 : Optional.of("The node did not start. See: journalctl -u " + unit);
     }
 
-    private static boolean run(List<String> words) throws InterruptedException {
+    private static boolean tryRun(List<String> command) throws InterruptedException {
         try {
-            return Tool.of(words).discardingOutput().spawn().waitFor() == 0;
+            return Tool.of(command).discardingOutput().spawn().waitFor() == 0;
         } catch (IOException _) {
             return false;
         }
     }
 
     /** Tells where the web console of this machine's node is. */
-    static String console(Path config, String address) {
-        boolean isPlain =
-                text(config, "belay.http.certificate").isEmpty()
-                        && !text(config, "belay.http.address").matches("127\\..*|localhost|::1");
+    static String webConsoleHint(Path configFile, String address) {
+        boolean isPlainHttp =
+                stringSetting(configFile, "belay.http.certificate").isEmpty()
+                        && !stringSetting(configFile, "belay.http.address").matches("127\\..*|localhost|::1");
         return "Web console: %s://%s:%d/ (create an account first: belay user add <name> --role admin)"
                 .formatted(
-                        isPlain ? "http" : "https",
-                        HostAddress.beforePort(address),
-                        number(config, "belay.http.port"));
+                        isPlainHttp ? "http" : "https",
+                        HostAddress.withBrackets(address),
+                        intSetting(configFile, "belay.http.port"));
     }
 }

@@ -26,39 +26,39 @@ final class MachineOptions {
     @Option(
             names = {"-c", "--config"},
             paramLabel = "<file>",
-            defaultValue = NodeCommand.USUAL_CONFIG,
+            defaultValue = NodeCommand.DEFAULT_CONFIG,
             description = "Node configuration file; default: ${DEFAULT-VALUE}")
-    private Path config = Path.of(NodeCommand.USUAL_CONFIG);
+    private Path configFile = Path.of(NodeCommand.DEFAULT_CONFIG);
 
-    private final Predicate<String> isOwn;
+    private final Predicate<String> isLocalAddress;
 
     /**
-     * @param isOwn whether an address is one of this machine's
+     * @param isLocalAddress whether an address is one of this machine's
      */
-    MachineOptions(Predicate<String> isOwn) {
-        this.isOwn = isOwn;
+    MachineOptions(Predicate<String> isLocalAddress) {
+        this.isLocalAddress = isLocalAddress;
     }
 
     /** What finds an address when nobody named one. */
-    interface Search {
+    interface AddressDetector {
         String find() throws IOException;
     }
 
-    Path config() {
-        return config;
+    Path configFile() {
+        return configFile;
     }
 
-    ServerName self() {
-        return LocalHost.name(name);
+    ServerName nodeName() {
+        return LocalHost.nodeName(name);
     }
 
-    String address(Search otherwise) throws IOException {
-        var own = LocalHost.checked(address.isPresent() ? address.get() : otherwise.find());
-        if (!isOwn.test(own)) {
-            throw new LocalHost.Refusal(
+    String address(AddressDetector detector) throws IOException {
+        var selectedAddress = LocalHost.requireValidAddress(address.isPresent() ? address.get() : detector.find());
+        if (!isLocalAddress.test(selectedAddress)) {
+            throw new LocalHost.SetupException(
                     "--address: %s is not assigned to this machine. To list its addresses: ip address"
-                            .formatted(own));
+                            .formatted(selectedAddress));
         }
-        return own;
+        return selectedAddress;
     }
 }

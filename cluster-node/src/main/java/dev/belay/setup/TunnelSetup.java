@@ -2,7 +2,7 @@ package dev.belay.setup;
 
 import com.typesafe.config.Config;
 import dev.belay.model.ServerName;
-import dev.belay.node.OwnTunnel;
+import dev.belay.node.LocalTunnel;
 import dev.belay.tunnel.Tunnel;
 import dev.belay.tunnel.TunnelKey;
 import dev.belay.tunnel.TunnelPeer;
@@ -18,60 +18,60 @@ final class TunnelSetup {
     private TunnelSetup() {}
 
     /** Whether WireGuard could reach others from this address: it does so over IPv4 only. */
-    static boolean isUsable(String address) {
-        return OwnTunnel.numeric(address).filter(number -> !number.contains(":")).isPresent();
+    static boolean resolvesToIpv4(String address) {
+        return LocalTunnel.resolve(address).filter(ip -> !ip.contains(":")).isPresent();
     }
 
     /**
      * Before this machine becomes a node: one that was here before may have left its tunnel in the
      * kernel, by which nobody would hear the new one.
      */
-    static void clear() {
-        Tunnel.clear(OwnTunnel::run);
+    static void removeStaleTunnel() {
+        Tunnel.removeFromKernel(LocalTunnel::run);
     }
 
-    /** See {@link Tunnel#suspicion}. */
-    static Optional<String> suspicion(Path config) {
-        return Tunnel.suspicion(OwnTunnel::run, LocalHost.number(config, "belay.tunnel.port"));
+    /** See {@link Tunnel#firewallHint}. */
+    static Optional<String> firewallHint(Path configFile) {
+        return Tunnel.firewallHint(LocalTunnel::run, LocalHost.intSetting(configFile, "belay.tunnel.port"));
     }
 
     /** Probes once, and refuses rather than go on unencrypted on a guess. */
-    static WireGuard here(Path config) {
-        return certain(OwnTunnel.wireGuard(LocalHost.text(config, "belay.tunnel.program")));
+    static WireGuard detectWireGuard(Path configFile) {
+        return requireConclusive(LocalTunnel.detectWireGuard(LocalHost.stringSetting(configFile, "belay.tunnel.program")));
     }
 
-    static WireGuard certain(WireGuard probed) {
-        if (probed.engine() == WireGuard.Engine.UNKNOWN) {
-            throw new LocalHost.Refusal(
+    static WireGuard requireConclusive(WireGuard result) {
+        if (result.implementation() == WireGuard.Implementation.UNKNOWN) {
+            throw new LocalHost.SetupException(
                     "Cannot determine whether this machine supports WireGuard encryption: %s. Run 'modprobe wireguard' and try again"
-                            .formatted(probed.why()));
+                            .formatted(result.reason()));
         }
-        return probed;
+        return result;
     }
 
     /** The public half of this machine's key; empty: it cannot encrypt. */
-    static Optional<String> keyForJoining(Path config, Path folder) throws IOException {
-        return here(config).works()
-                ? Optional.of(TunnelKey.of(folder.resolve("key")).inPublic())
+    static Optional<String> publicKeyForJoining(Path configFile, Path tunnelDir) throws IOException {
+        return detectWireGuard(configFile).isAvailable()
+                ? Optional.of(TunnelKey.loadOrCreate(tunnelDir.resolve("key")).publicKey())
                 : Optional.empty();
     }
 
     /**
      * What a node that has just joined begins with.
      *
-     * @param welcome the cluster's answer
+     * @param joinResponse the cluster's answer
      */
-    static TunnelPlan plan(Config welcome, ServerName self) {
-        if (!welcome.hasPath("encryption")) {
+    static TunnelPlan initialPlan(Config joinResponse, ServerName self) {
+        if (!joinResponse.hasPath("encryption")) {
             return TunnelPlan.NONE;
         }
-        var encryption = welcome.getConfig("encryption");
+        var encryption = joinResponse.getConfig("encryption");
         var keys = encryption.getConfigList("keys");
         if (keys.stream().noneMatch(key -> key.getString("node").equals(self.value()))) {
             return new TunnelPlan(encryption.getLong("changes"), List.of(), false);
         }
         // Unless all nodes speak encrypted, one of them may have no WireGuard.
-        boolean closed = encryption.getBoolean("closed");
+        boolean isEncryptionEnforced = encryption.getBoolean("closed");
         return new TunnelPlan(
                 encryption.getLong("changes"),
                 keys.stream()
@@ -81,8 +81,8 @@ final class TunnelSetup {
                                         key.getString("node"),
                                         key.getString("address"),
                                         key.getString("key"),
-                                        closed))
+                                        isEncryptionEnforced))
                         .toList(),
-                closed);
+                isEncryptionEnforced);
     }
 }

@@ -1,7 +1,7 @@
 package dev.belay.spec;
 
-import dev.belay.input.Addresses;
-import dev.belay.input.Fields;
+import dev.belay.input.NicAddresses;
+import dev.belay.input.FieldReader;
 import dev.belay.model.CloudInit;
 import dev.belay.model.CloudNetwork;
 import dev.belay.model.VmSpec;
@@ -17,36 +17,36 @@ import java.util.stream.Stream;
 /** The rules of {@code cloudInit} in a VM's specification. */
 public record CloudInitReader(CloudInit cloudInit, CloudNetwork network) {
     /** All that is in a specification is stored with the VM, and sent with each of its orders. */
-    private static final int MOST_BYTES = 16 * 1024;
+    private static final int MAX_BYTES = 16 * 1024;
 
-    private static final int MOST_KEYS = 100;
-    private static final int MOST_INSTANCE = 63;
+    private static final int MAX_SSH_KEYS = 100;
+    private static final int MAX_INSTANCE_LENGTH = 63;
     private static final Pattern HOSTNAME =
             Pattern.compile("[a-zA-Z0-9]([a-zA-Z0-9.-]{0,251}[a-zA-Z0-9])?");
-    private static final int MAX_DNS = 8;
+    private static final int MAX_DNS_SERVERS = 8;
 
-    static Optional<CloudInitReader> read(Fields vm) {
-        return vm.object("cloudInit").map(wish -> read(vm, wish));
+    static Optional<CloudInitReader> read(FieldReader vm) {
+        return vm.object("cloudInit").map(fields -> read(vm, fields));
     }
 
-    private static CloudInitReader read(Fields vm, Fields wish) {
+    private static CloudInitReader read(FieldReader vm, FieldReader fields) {
         var hostname =
-                wish.text(
+                fields.text(
                         "hostname",
                         253,
                         "letters, digits, '-' and '.'",
                         text -> HOSTNAME.matcher(text).matches());
         var keys =
-                wish
-                        .oneOrMore("sshKeys", MOST_KEYS, element -> SshKeys.read(wish, element))
+                fields
+                        .oneOrMore("sshKeys", MAX_SSH_KEYS, element -> SshKeys.read(fields, element))
                         .stream()
                         .flatMap(List::stream)
                         .toList();
         var userData =
-                wish.lines("userData", MOST_BYTES).flatMap(text -> UserData.read(wish, text));
-        var network = network(vm, wish);
-        var instance = wish.text("instance", MOST_INSTANCE);
-        wish.refuseOthers();
+                fields.multilineText("userData", MAX_BYTES).flatMap(text -> UserData.read(fields, text));
+        var network = readNetwork(vm, fields);
+        var instanceId = fields.text("instance", MAX_INSTANCE_LENGTH);
+        fields.rejectUnknownFields();
         int size =
                 Stream.of(
                                 hostname.stream(),
@@ -56,59 +56,59 @@ public record CloudInitReader(CloudInit cloudInit, CloudNetwork network) {
                         .flatMap(texts -> texts)
                         .mapToInt(text -> text.getBytes(StandardCharsets.UTF_8).length)
                         .sum();
-        if (size > MOST_BYTES) {
-            vm.fault(
+        if (size > MAX_BYTES) {
+            vm.addError(
                     "cloudInit",
                     "must not exceed %d bytes, but got %d; have the guest download larger content"
-                            .formatted(MOST_BYTES, size));
+                            .formatted(MAX_BYTES, size));
         }
-        return new CloudInitReader(new CloudInit(hostname, keys, userData, instance), network);
+        return new CloudInitReader(new CloudInit(hostname, keys, userData, instanceId), network);
     }
 
-    private static CloudNetwork network(Fields vm, Fields wish) {
+    private static CloudNetwork readNetwork(FieldReader vm, FieldReader fields) {
         var address =
-                wish.text(
+                fields.text(
                         "address",
                         100,
                         "an IP address with its prefix length, like 192.0.2.7/24 (omit it for DHCP)",
                         CloudInitReader::isCidr);
-        var gateway = wish.text("gateway", 100, "an IP address like 192.0.2.1", Addresses::isIp);
+        var gateway = fields.text("gateway", 100, "an IP address like 192.0.2.1", NicAddresses::isIpAddress);
         var dns =
-                wish
-                        .oneOrMore("dns", MAX_DNS, element -> Optional.of(element.node().asText()))
+                fields
+                        .oneOrMore("dns", MAX_DNS_SERVERS, element -> Optional.of(element.node().asText()))
                         .stream()
                         .flatMap(text -> Stream.of(text.strip().split("[,\\s]+")))
                         .toList();
-        if (dns.size() > MAX_DNS || !dns.stream().allMatch(Addresses::isIp)) {
-            wish.fault("dns", "expected up to %d IP addresses".formatted(MAX_DNS));
+        if (dns.size() > MAX_DNS_SERVERS || !dns.stream().allMatch(NicAddresses::isIpAddress)) {
+            fields.addError("dns", "expected up to %d IP addresses".formatted(MAX_DNS_SERVERS));
         }
-        var config = wish.lines("networkConfig", MOST_BYTES);
-        config.flatMap(UserData::networkFault).ifPresent(why -> wish.fault("networkConfig", why));
-        if (!wish.has("address") && (gateway.isPresent() || !dns.isEmpty())) {
-            wish.fault("address", "missing; required when gateway or dns is set");
+        var config = fields.multilineText("networkConfig", MAX_BYTES);
+        config.flatMap(UserData::findNetworkConfigProblem).ifPresent(reason -> fields.addError("networkConfig", reason));
+        if (!fields.has("address") && (gateway.isPresent() || !dns.isEmpty())) {
+            fields.addError("address", "missing; required when gateway or dns is set");
         }
         if (address.isPresent() && config.isPresent()) {
-            wish.fault("address", "specify either address or networkConfig, not both");
+            fields.addError("address", "specify either address or networkConfig, not both");
         }
-        if (address.isPresent() && vm.isEmpty("nics")) {
-            wish.fault("address", "the VM has no NIC to assign it to; add nics: [{bridge: br0}]");
+        if (address.isPresent() && vm.isEmptyList("nics")) {
+            fields.addError("address", "the VM has no NIC to assign it to; add nics: [{bridge: br0}]");
         }
         if (address.isPresent()
                 && gateway.isPresent()
                 && address.get().contains(":") != gateway.get().contains(":")) {
-            wish.fault("gateway", "must use the same IP version as address");
+            fields.addError("gateway", "must use the same IP version as address");
         }
         if (gateway.isPresent() && address.orElse("").startsWith(gateway.get() + "/")) {
-            wish.fault("gateway", "must be the router's address, not the guest's own");
+            fields.addError("gateway", "must be the router's address, not the guest's own");
         }
-        var refresh = wish.flag("refreshNetwork");
+        var refresh = fields.flag("refreshNetwork");
         return new CloudNetwork(refresh, config, address, gateway, dns);
     }
 
     private static boolean isCidr(String text) {
         var parts = text.split("/", -1);
         return parts.length == 2
-                && Addresses.isIp(parts[0])
+                && NicAddresses.isIpAddress(parts[0])
                 && parts[1].matches("[1-9][0-9]{0,2}")
                 && Integer.parseInt(parts[1]) <= (text.contains(":") ? 128 : 32);
     }
@@ -118,55 +118,55 @@ public record CloudInitReader(CloudInit cloudInit, CloudNetwork network) {
      * may contain them.
      */
     public static List<String> warnings(VmSpec spec) {
-        var found = new ArrayList<String>();
+        var warnings = new ArrayList<String>();
         spec.cloudInit()
                 .ifPresent(cloudInit -> {
                     cloudInit
                             .userData()
-                            .flatMap(UserData::flaw)
-                            .ifPresent(why -> found.add("cloudInit.userData: " + why + "."));
-                    for (int k = 0; k < cloudInit.sshKeys().size(); k++) {
-                        var field = "cloudInit.sshKeys[%d]: ".formatted(k);
-                        SshKeys.flaw(cloudInit.sshKeys().get(k))
-                                .ifPresent(why -> found.add(field + why + "."));
+                            .flatMap(UserData::findProblem)
+                            .ifPresent(reason -> warnings.add("cloudInit.userData: " + reason + "."));
+                    for (int i = 0; i < cloudInit.sshKeys().size(); i++) {
+                        var field = "cloudInit.sshKeys[%d]: ".formatted(i);
+                        SshKeys.findProblem(cloudInit.sshKeys().get(i))
+                                .ifPresent(reason -> warnings.add(field + reason + "."));
                     }
                 });
 
-        if (!found.isEmpty()) {
-            found.add(
+        if (!warnings.isEmpty()) {
+            warnings.add(
                     "cloud-init runs only once. If the VM has already booted, also set a new cloudInit.instance when you fix this.");
         }
         spec.cloudNetwork()
                 .address()
                 .ifPresent(
-                        cidr -> found.addAll(subnetWarnings(cidr, spec.cloudNetwork().gateway())));
-        return found;
+                        cidr -> warnings.addAll(subnetWarnings(cidr, spec.cloudNetwork().gateway())));
+        return warnings;
     }
 
     /** Finds likely typos in an IPv4 address. Prefixes of 31 and 32 bits have no such rules. */
     static List<String> subnetWarnings(String cidr, Optional<String> gateway) {
         var parts = cidr.split("/", -1);
-        int prefix = Integer.parseInt(parts[1]);
-        if (cidr.contains(":") || prefix > 30) {
+        int prefixLength = Integer.parseInt(parts[1]);
+        if (cidr.contains(":") || prefixLength > 30) {
             return List.of();
         }
-        int hostMask = -1 >>> prefix;
-        int address = bits(parts[0]);
-        var found = new ArrayList<String>();
+        int hostMask = -1 >>> prefixLength;
+        int address = toInt(parts[0]);
+        var warnings = new ArrayList<String>();
         if ((address & hostMask) == 0 || (address & hostMask) == hostMask) {
-            found.add(
+            warnings.add(
                     "cloudInit.address: %s is a network or broadcast address; use a host address."
                             .formatted(cidr));
         }
-        gateway.filter(router -> (bits(router) | hostMask) != (address | hostMask))
+        gateway.filter(router -> (toInt(router) | hostMask) != (address | hostMask))
                 .ifPresent(router ->
-                        found.add(
+                        warnings.add(
                                 "cloudInit.gateway: %s is outside %s, so the guest may have no default route."
                                         .formatted(router, cidr)));
-        return found;
+        return warnings;
     }
 
-    private static int bits(String ipv4) {
+    private static int toInt(String ipv4) {
         return ByteBuffer.wrap(InetAddress.ofLiteral(ipv4).getAddress()).getInt();
     }
 }

@@ -1,6 +1,6 @@
 package dev.belay.spec;
 
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import dev.belay.model.DiskBus;
 import dev.belay.model.Slots;
 import java.util.HashMap;
@@ -11,20 +11,20 @@ import java.util.Optional;
 /** Reads the boot order, and collects the slots that a specification gives its devices. */
 public final class DeviceReader {
     private final Map<String, Integer> slots = new HashMap<>();
-    private int disks;
+    private int diskIndex;
 
     DeviceReader() {}
 
-    public static List<String> bootOrder(Fields vm) {
+    public static List<String> readBootOrder(FieldReader vm) {
         return vm.oneOrMore(
                 "bootOrder",
-                SpecReader.MOST_DISKS + SpecReader.MOST_SATA,
+                SpecReader.MAX_DISKS + SpecReader.MAX_SATA_DEVICES,
                 element -> {
                     var name =
                             Optional.of(element.node().asText())
-                                    .filter(SpecReader.DISK_NAME.asMatchPredicate());
+                                    .filter(SpecReader.DEVICE_NAME_PATTERN.asMatchPredicate());
                     if (name.isEmpty()) {
-                        vm.fault(
+                        vm.addError(
                                 element.field(),
                                 "expected names of disks or CD drives, such as [install, root]");
                     }
@@ -33,13 +33,13 @@ public final class DeviceReader {
     }
 
     /** Internal disks have no slot, and move to the end of the list. */
-    void diskSlot(Fields disk, DiskBus bus) {
+    void readDiskSlot(FieldReader disk, DiskBus bus) {
         if (bus != DiskBus.FLASH && bus != DiskBus.TPM) {
-            slot(disk, "disks[%d]".formatted(disks++), Slots.Bus.of(bus));
+            readSlot(disk, "disks[%d]".formatted(diskIndex++), Slots.Bus.of(bus));
         }
     }
 
-    void slot(Fields device, String key, Slots.Bus bus) {
+    void readSlot(FieldReader device, String key, Slots.Bus bus) {
         if (device.has("slot")) {
             slots.put(key, device.number("slot", 0, bus.size() - 1, Optional.empty()));
         }

@@ -1,9 +1,9 @@
 package dev.belay.spec;
 
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import dev.belay.model.CpuFlags;
 import dev.belay.model.CpuLevel;
-import dev.belay.model.GuestSystem;
+import dev.belay.model.GuestOs;
 import dev.belay.model.Hardware;
 import java.time.ZoneId;
 import java.util.List;
@@ -15,88 +15,88 @@ import java.util.stream.Stream;
 
 /** Reads the fields of a specification that make up its {@link Hardware}. */
 final class HardwareReader {
-    private static final Pattern UUID =
+    private static final Pattern UUID_PATTERN =
             Pattern.compile("(?i)auto|none|\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
 
     /** No commas, so that a model cannot carry other QEMU options. */
-    private static final Pattern MODEL = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}");
+    private static final Pattern CPU_MODEL_PATTERN = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}");
 
     private static final String FLAG_SEPARATOR = ", ?\\+";
 
-    private static final Set<String> ZONES = ZoneId.getAvailableZoneIds();
+    private static final Set<String> TIME_ZONES = ZoneId.getAvailableZoneIds();
 
     private HardwareReader() {}
 
-    static Hardware read(Fields vm, GuestSystem system) {
+    static Hardware read(FieldReader vm, GuestOs guestOs) {
         var cpu =
                 vm.text(
                         "cpu",
                         400,
                         "auto, x86-64-v2, x86-64-v3, host, a QEMU CPU model such as EPYC, or none (the server's setting); set the number of CPUs with cpus",
-                        text -> isCpu(text.split(FLAG_SEPARATOR, -1)[0]));
-        var parts = cpu.map(text -> List.of(text.split(FLAG_SEPARATOR, -1))).orElse(List.of());
+                        text -> isValidCpuModel(text.split(FLAG_SEPARATOR, -1)[0]));
+        var modelAndFlags = cpu.map(text -> List.of(text.split(FLAG_SEPARATOR, -1))).orElse(List.of());
         var timeZone =
-                vm.text("timeZone", 100, "a time zone such as America/New_York", ZONES::contains);
-        if (timeZone.isPresent() && system != GuestSystem.WINDOWS) {
-            vm.fault(
+                vm.text("timeZone", 100, "a time zone such as America/New_York", TIME_ZONES::contains);
+        if (timeZone.isPresent() && guestOs != GuestOs.WINDOWS) {
+            vm.addError(
                     "timeZone",
                     "requires system: windows, because other guests keep their hardware clock in UTC");
         }
         return new Hardware(
-                parts.stream().findFirst(),
-                uuid(vm, "uuid"),
+                modelAndFlags.stream().findFirst(),
+                readUuid(vm, "uuid"),
                 vm.flag("rng"),
                 vm.flag("tpm"),
-                uuid(vm, "generationId"),
+                readUuid(vm, "generationId"),
                 timeZone,
-                flags(vm, parts.stream().skip(1).toList()));
+                readCpuFlags(vm, modelAndFlags.stream().skip(1).toList()));
     }
 
     /** Reads {@code cpuFlags}, and adds those that follow the model, as in {@code EPYC,+ibpb}. */
-    private static Optional<List<String>> flags(Fields vm, List<String> afterModel) {
-        if (!vm.has("cpuFlags") && afterModel.isEmpty()) {
+    private static Optional<List<String>> readCpuFlags(FieldReader vm, List<String> inlineFlags) {
+        if (!vm.has("cpuFlags") && inlineFlags.isEmpty()) {
             return Optional.empty();
         }
-        var listed =
+        var listedFlags =
                 vm.has("cpuFlags")
                         ? vm.oneOrMore(
                                 "cpuFlags",
                                 CpuFlags.ALL.size() + 1,
-                                element -> flag(vm, element.field(), element.node().asText()))
+                                element -> parseCpuFlag(vm, element.field(), element.node().asText()))
                         : List.of(Hardware.AUTO);
         return Optional.of(
                 Stream.concat(
-                                listed.stream(),
-                                afterModel.stream().flatMap(text -> flag(vm, "cpu", text).stream()))
+                                listedFlags.stream(),
+                                inlineFlags.stream().flatMap(text -> parseCpuFlag(vm, "cpu", text).stream()))
                         .toList());
     }
 
-    private static Optional<String> flag(Fields vm, String field, String text) {
+    private static Optional<String> parseCpuFlag(FieldReader vm, String field, String text) {
         var name = text.replaceFirst("^\\+", "").replace('_', '-');
         if (name.equals(Hardware.AUTO) || CpuFlags.ALL.contains(name)) {
             return Optional.of(name);
         }
         if (!name.equals(Hardware.NONE)) {
-            vm.fault(
+            vm.addError(
                     field,
                     "unsupported CPU flag '%s'; expected auto, none or any of %s"
-                            .formatted(Fields.shown(text), String.join(", ", CpuFlags.ALL)));
+                            .formatted(FieldReader.toDisplayText(text), String.join(", ", CpuFlags.ALL)));
         }
         return Optional.empty();
     }
 
-    private static boolean isCpu(String text) {
+    private static boolean isValidCpuModel(String text) {
         return text.startsWith("x86-64")
-                ? CpuLevel.named(text).isPresent()
-                : MODEL.matcher(text).matches() && !text.matches("\\d{1,2}|help");
+                ? CpuLevel.fromName(text).isPresent()
+                : CPU_MODEL_PATTERN.matcher(text).matches() && !text.matches("\\d{1,2}|help");
     }
 
-    private static Optional<String> uuid(Fields vm, String field) {
+    private static Optional<String> readUuid(FieldReader vm, String field) {
         return vm.text(
                         field,
                         100,
                         "auto, none or a UUID such as 564d6c27-96ea-1207-6f0b-b11d81469b0b",
-                        text -> UUID.matcher(text).matches())
+                        text -> UUID_PATTERN.matcher(text).matches())
                 .map(text -> text.toLowerCase(Locale.ROOT));
     }
 }

@@ -1,6 +1,6 @@
 package dev.belay.spec;
 
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Firmware;
@@ -21,62 +21,62 @@ final class InternalDisks {
      *
      * @param vm collects the faults
      */
-    static List<DiskSpec> among(
-            List<DiskSpec> written, Firmware firmware, Hardware hardware, Fields vm) {
-        var disks = new ArrayList<>(written.stream().filter(disk -> !disk.isInternal()).toList());
-        boolean isSecure = firmware == Firmware.UEFI_SECURE;
-        check(written, DiskSpec.UEFI_VARIABLES, isSecure, "firmware: uefi-secure", vm);
-        check(written, DiskSpec.TPM_STATE, hardware.hasTpm(), "tpm: yes", vm);
-        int own = disks.size();
-        if (isSecure) {
-            disks.add(writtenOr(DiskSpec.UEFI_VARIABLES, written));
+    static List<DiskSpec> addTo(
+            List<DiskSpec> declaredDisks, Firmware firmware, Hardware hardware, FieldReader vm) {
+        var disks = new ArrayList<>(declaredDisks.stream().filter(disk -> !disk.isInternal()).toList());
+        boolean usesSecureBoot = firmware == Firmware.UEFI_SECURE;
+        checkForConflicts(declaredDisks, DiskSpec.UEFI_VARIABLES, usesSecureBoot, "firmware: uefi-secure", vm);
+        checkForConflicts(declaredDisks, DiskSpec.TPM_STATE, hardware.hasTpm(), "tpm: yes", vm);
+        int userDiskCount = disks.size();
+        if (usesSecureBoot) {
+            disks.add(declaredOrDefault(DiskSpec.UEFI_VARIABLES, declaredDisks));
         }
         if (hardware.hasTpm()) {
-            disks.add(writtenOr(DiskSpec.TPM_STATE, written));
+            disks.add(declaredOrDefault(DiskSpec.TPM_STATE, declaredDisks));
         }
-        if (disks.size() > SpecReader.MOST_DISKS) {
-            vm.fault(
+        if (disks.size() > SpecReader.MAX_DISKS) {
+            vm.addError(
                     "disks",
                     "at most %d disks are allowed, because Secure Boot and a TPM add one each"
-                            .formatted(SpecReader.MOST_DISKS - (disks.size() - own)));
+                            .formatted(SpecReader.MAX_DISKS - (disks.size() - userDiskCount)));
         }
         return disks;
     }
 
-    private static DiskSpec writtenOr(DiskSpec internal, List<DiskSpec> written) {
-        return written.stream()
-                .filter(disk -> disk.bus() == internal.bus())
+    private static DiskSpec declaredOrDefault(DiskSpec internalDisk, List<DiskSpec> declaredDisks) {
+        return declaredDisks.stream()
+                .filter(disk -> disk.bus() == internalDisk.bus())
                 .findFirst()
-                .orElse(internal);
+                .orElse(internalDisk);
     }
 
-    private static void check(
-            List<DiskSpec> written, DiskSpec internal, boolean needed, String setting, Fields vm) {
-        for (int k = 0; k < written.size(); k++) {
-            var disk = written.get(k);
-            var field = "disks[%d]".formatted(k);
-            boolean isOnItsBus = disk.bus() == internal.bus();
-            if (isOnItsBus && !(needed && matches(disk, internal))) {
-                vm.fault(
+    private static void checkForConflicts(
+            List<DiskSpec> declaredDisks, DiskSpec internalDisk, boolean isNeeded, String setting, FieldReader vm) {
+        for (int i = 0; i < declaredDisks.size(); i++) {
+            var disk = declaredDisks.get(i);
+            var field = "disks[%d]".formatted(i);
+            boolean usesInternalBus = disk.bus() == internalDisk.bus();
+            if (usesInternalBus && !(isNeeded && isValidInternalDisk(disk, internalDisk))) {
+                vm.addError(
                         field + ".bus",
                         "%s is reserved for the disk '%s', which Belay adds automatically for %s; remove this disk, or use virtio or sata"
                                 .formatted(
-                                        internal.bus().name().toLowerCase(Locale.ROOT),
-                                        internal.name(),
+                                        internalDisk.bus().name().toLowerCase(Locale.ROOT),
+                                        internalDisk.name(),
                                         setting));
-            } else if (needed && !isOnItsBus && disk.name().equals(internal.name())) {
-                vm.fault(
+            } else if (isNeeded && !usesInternalBus && disk.name().equals(internalDisk.name())) {
+                vm.addError(
                         field + ".name",
                         "this name is reserved for the %s disk; choose another"
-                                .formatted(internal.isTpm() ? "TPM" : "Secure Boot"));
+                                .formatted(internalDisk.isTpm() ? "TPM" : "Secure Boot"));
             }
         }
     }
 
     /** UEFI looks for its variables at a fixed address, and finds none in a larger flash. */
-    private static boolean matches(DiskSpec disk, DiskSpec internal) {
-        return disk.name().equals(internal.name())
+    private static boolean isValidInternalDisk(DiskSpec disk, DiskSpec internalDisk) {
+        return disk.name().equals(internalDisk.name())
                 && disk.kind() == DiskKind.MIRRORED
-                && disk.sizeMiB() <= internal.sizeMiB();
+                && disk.sizeMiB() <= internalDisk.sizeMiB();
     }
 }

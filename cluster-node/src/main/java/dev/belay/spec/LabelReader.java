@@ -1,6 +1,6 @@
 package dev.belay.spec;
 
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import dev.belay.model.VmName;
 import java.util.List;
 import java.util.Optional;
@@ -9,28 +9,28 @@ import java.util.regex.Pattern;
 
 /** Reads the fields that describe a VM or relate it to others. No guest sees them. */
 public final class LabelReader {
-    private static final int LONGEST_DESCRIPTION = 1000;
-    private static final int LONGEST_LABEL = 40;
-    public static final int MOST = 16;
-    private static final String LABEL_FORM = "1 to 40 letters, digits, '.', '_' or '-'";
-    private static final Pattern LABEL = Pattern.compile("[\\p{L}\\p{N}._-]{1,40}");
+    private static final int MAX_DESCRIPTION_LENGTH = 1000;
+    private static final int MAX_LABEL_LENGTH = 40;
+    public static final int MAX_ENTRIES = 16;
+    private static final String LABEL_FORMAT_DESCRIPTION = "1 to 40 letters, digits, '.', '_' or '-'";
+    private static final Pattern LABEL_PATTERN = Pattern.compile("[\\p{L}\\p{N}._-]{1,40}");
 
     private LabelReader() {}
 
     /** Returns the description; an empty text means none. */
-    public static Optional<String> description(Fields vm) {
+    public static Optional<String> readDescription(FieldReader vm) {
         return vm.isEmptyText("description")
                 ? Optional.empty()
-                : vm.text("description", LONGEST_DESCRIPTION);
+                : vm.text("description", MAX_DESCRIPTION_LENGTH);
     }
 
-    public static List<String> tags(Fields vm) {
-        return words(
-                vm, "tags", LABEL_FORM, text -> Optional.of(text).filter(LABEL.asMatchPredicate()));
+    public static List<String> readTags(FieldReader vm) {
+        return readList(
+                vm, "tags", LABEL_FORMAT_DESCRIPTION, text -> Optional.of(text).filter(LABEL_PATTERN.asMatchPredicate()));
     }
 
-    public static List<VmName> after(Fields vm) {
-        return words(
+    public static List<VmName> readStartAfter(FieldReader vm) {
+        return readList(
                 vm,
                 "after",
                 "a VM name",
@@ -44,30 +44,30 @@ public final class LabelReader {
     }
 
     /** Returns the anti-affinity group; an empty text means none. */
-    public static Optional<String> apart(Fields fields) {
+    public static Optional<String> readAntiAffinityGroup(FieldReader fields) {
         return fields.isEmptyText("apart")
                 ? Optional.empty()
                 : fields.text(
-                        "apart", LONGEST_LABEL, LABEL_FORM, text -> LABEL.matcher(text).matches());
+                        "apart", MAX_LABEL_LENGTH, LABEL_FORMAT_DESCRIPTION, text -> LABEL_PATTERN.matcher(text).matches());
     }
 
-    private static <T> List<T> words(
-            Fields vm, String field, String form, Function<String, Optional<T>> parse) {
+    private static <T> List<T> readList(
+            FieldReader vm, String field, String expected, Function<String, Optional<T>> parse) {
         return vm
                 .list(
                         field,
-                        MOST,
+                        MAX_ENTRIES,
                         element -> {
-                            var word = parse.apply(element.node().asText());
-                            if (word.isEmpty()) {
-                                vm.fault(
+                            var value = parse.apply(element.node().asText());
+                            if (value.isEmpty()) {
+                                vm.addError(
                                         element.field(),
                                         "expected %s, but got '%s'"
                                                 .formatted(
-                                                        form,
-                                                        Fields.shown(element.node().asText())));
+                                                        expected,
+                                                        FieldReader.toDisplayText(element.node().asText())));
                             }
-                            return word;
+                            return value;
                         })
                 .stream()
                 .distinct()

@@ -5,7 +5,7 @@ import java.util.Locale;
 
 /** A name that is allowed, and like the one that was not. */
 final class NameSuggestion {
-    private static final int LONGEST = 31;
+    private static final int MAX_LENGTH = 31;
 
     private NameSuggestion() {}
 
@@ -14,17 +14,17 @@ final class NameSuggestion {
      * @return like {@code ; 'rhel65' would do}, or nothing
      */
     static String of(String name, String prefix) {
-        var plain =
+        var normalized =
                 Normalizer.normalize(name.replace("ß", "ss"), Normalizer.Form.NFD)
                         .replaceAll("\\p{M}", "")
                         .toLowerCase(Locale.ROOT)
                         .replaceAll("[^a-z0-9]+", "-")
                         .replaceAll("^-|-$", "");
-        if (plain.isEmpty()) {
+        if (normalized.isEmpty()) {
             return "";
         }
-        var whole = Character.isDigit(plain.charAt(0)) ? prefix + "-" + plain : plain;
-        var cut = whole.substring(0, Math.min(LONGEST, whole.length())).replaceAll("-$", "");
-        return "; '" + cut + "' would be valid";
+        var prefixed = Character.isDigit(normalized.charAt(0)) ? prefix + "-" + normalized : normalized;
+        var truncated = prefixed.substring(0, Math.min(MAX_LENGTH, prefixed.length())).replaceAll("-$", "");
+        return "; '" + truncated + "' would be valid";
     }
 }

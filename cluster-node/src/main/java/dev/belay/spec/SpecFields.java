@@ -26,16 +26,16 @@ import java.util.stream.Collectors;
  */
 public final class SpecFields {
     /** Flags of the VM, its disks and its NICs that 0.2.0 does not know. */
-    public static final List<String> OMITTED_WHEN_OFF =
+    public static final List<String> FLAGS_OMITTED_WHEN_FALSE =
             List.of("secureBoot2023", "fastPath", "preallocate", "vhost");
 
     /** The fields of a VM that does not exist: the same names, and nothing in them. */
-    private static final ObjectNode NONE = empty(of(VmSpec.of(new VmName("none"), 0)));
+    private static final ObjectNode EMPTY_FIELDS = clearValues(of(VmSpec.of(new VmName("none"), 0)));
 
     /**
      * The fields that the API shows beside a specification. {@code OpenApiTest} checks the list.
      */
-    public static final List<String> STATUS =
+    public static final List<String> STATUS_FIELDS =
             List.of(
                     "name desired state protection primary secondary movingTo progress transfer turn lockstep epoch explanation trouble current address failovers failures deleting spec warnings"
                             .split(" "));
@@ -43,7 +43,7 @@ public final class SpecFields {
     private SpecFields() {}
 
     public static ObjectNode of(VmSpec spec) {
-        ObjectNode fields = Json.MAPPER.valueToTree(shown(spec));
+        ObjectNode fields = Json.MAPPER.valueToTree(withDisplayImageNames(spec));
         var boot = fields.remove("boot");
         for (var name : List.of("kernel", "initrd", "commandLine")) {
             fields.set(name, boot.hasNonNull(name) ? boot.get(name) : fields.nullNode());
@@ -64,22 +64,22 @@ public final class SpecFields {
                 fields.set(field.getKey(), field.getValue());
             }
         }
-        for (int k = 0; k < spec.nics().size(); k++) {
-            var nic = (ObjectNode) fields.path("nics").path(k);
-            if (spec.nics().get(k).mac().isEmpty()) {
+        for (int i = 0; i < spec.nics().size(); i++) {
+            var nic = (ObjectNode) fields.path("nics").path(i);
+            if (spec.nics().get(i).mac().isEmpty()) {
                 nic.remove("mac");
             }
-            if (spec.nics().get(k).vlan().isEmpty()) {
+            if (spec.nics().get(i).vlan().isEmpty()) {
                 nic.remove("vlan");
             }
-            if (spec.nics().get(k).ipv6() == Ipv6.DROPPED) {
+            if (spec.nics().get(i).ipv6() == Ipv6.DROPPED) {
                 nic.remove("ipv6");
             }
         }
         fields.remove(List.of("slots", "bootOnce"));
         for (var device : Slots.devices(spec)) {
             if (spec.slots().containsKey(device.key())) {
-                ((ObjectNode) fields.path(device.list()).path(device.index()))
+                ((ObjectNode) fields.path(device.listName()).path(device.index()))
                         .put("slot", device.slotIn(spec));
             }
         }
@@ -94,10 +94,10 @@ public final class SpecFields {
         if (spec.vapic().isEmpty()) {
             fields.remove("vapic");
         }
-        for (var flag : OMITTED_WHEN_OFF) {
-            for (var owner : fields.findParents(flag)) {
-                if (!owner.path(flag).asBoolean()) {
-                    ((ObjectNode) owner).remove(flag);
+        for (var flag : FLAGS_OMITTED_WHEN_FALSE) {
+            for (var parent : fields.findParents(flag)) {
+                if (!parent.path(flag).asBoolean()) {
+                    ((ObjectNode) parent).remove(flag);
                 }
             }
         }
@@ -105,12 +105,12 @@ public final class SpecFields {
     }
 
     public static Set<String> names() {
-        return NONE.properties().stream()
+        return EMPTY_FIELDS.properties().stream()
                 .map(Map.Entry::getKey)
                 .collect(Collectors.toUnmodifiableSet());
     }
 
-    private static ObjectNode empty(ObjectNode fields) {
+    private static ObjectNode clearValues(ObjectNode fields) {
         fields.properties()
                 .forEach(field ->
                         field.setValue(
@@ -123,8 +123,8 @@ public final class SpecFields {
     /**
      * Writes a specification's fields beside the other fields of a VM, which has its name already.
      */
-    public static final class Beside extends StdSerializer<Optional<VmSpec>> {
-        Beside() {
+    public static final class UnwrappingSerializer extends StdSerializer<Optional<VmSpec>> {
+        UnwrappingSerializer() {
             super(Optional.class, false);
         }
 
@@ -134,9 +134,9 @@ public final class SpecFields {
         }
 
         @Override
-        public void serialize(Optional<VmSpec> spec, JsonGenerator out, SerializerProvider all)
+        public void serialize(Optional<VmSpec> spec, JsonGenerator out, SerializerProvider provider)
                 throws IOException {
-            for (var field : spec.map(SpecFields::of).orElse(NONE).properties()) {
+            for (var field : spec.map(SpecFields::of).orElse(EMPTY_FIELDS).properties()) {
                 if (!field.getKey().equals("name")) {
                     out.writeFieldName(field.getKey());
                     out.writeTree((JsonNode) field.getValue());
@@ -146,12 +146,12 @@ public final class SpecFields {
     }
 
     /** A specification as people read and write it: with the images' names alone. */
-    private static VmSpec shown(VmSpec spec) {
+    private static VmSpec withDisplayImageNames(VmSpec spec) {
         return spec.withDisks(
                         spec.disks().stream()
                                 .map(disk ->
                                         disk.path()
-                                                .map(ClusterImage::shown)
+                                                .map(ClusterImage::displayName)
                                                 .map(disk::withPath)
                                                 .orElse(disk))
                                 .toList())
@@ -160,7 +160,7 @@ public final class SpecFields {
                                 .map(drive ->
                                         new CdromSpec(
                                                 drive.name(),
-                                                drive.image().map(ClusterImage::shown)))
+                                                drive.image().map(ClusterImage::displayName)))
                                 .toList());
     }
 }

@@ -1,11 +1,11 @@
 package dev.belay.spec;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.input.Documents;
-import dev.belay.input.Documents.Syntax;
-import dev.belay.input.Fields;
-import dev.belay.input.FileText.Unreadable;
-import dev.belay.model.Fault;
+import dev.belay.input.DocumentParser;
+import dev.belay.input.DocumentParser.Syntax;
+import dev.belay.input.FieldReader;
+import dev.belay.input.TextDecoder.UnreadableInputException;
+import dev.belay.model.FieldError;
 import dev.belay.model.VmSpec;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -18,9 +18,9 @@ import java.util.stream.Stream;
  */
 public final class SpecParser {
     /** How many VMs can be made at once. */
-    private static final int MOST_VMS = 50;
+    private static final int MAX_VMS_PER_REQUEST = 50;
 
-    private static final String EXPECTED = "fields like name and memoryMiB";
+    private static final String EXPECTED_CONTENT = "fields like name and memoryMiB";
 
     private SpecParser() {}
 
@@ -30,82 +30,82 @@ public final class SpecParser {
     public record Parsed(VmSpec spec) implements Result {}
 
     /** The text had several documents, or a list, whatever its length. */
-    public record Several(List<VmSpec> specs) implements Result {
-        public Several {
+    public record ParsedList(List<VmSpec> specs) implements Result {
+        public ParsedList {
             specs = List.copyOf(specs);
         }
     }
 
-    /** The text is no object at all; {@code why} is a lowercase clause. */
-    public record Malformed(String why) implements Result {}
+    /** The text is no object at all; {@code reason} is a lowercase clause. */
+    public record Malformed(String reason) implements Result {}
 
-    public record Invalid(List<Fault> faults) implements Result {
-        public Invalid {
-            faults = List.copyOf(faults);
+    public record InvalidFields(List<FieldError> errors) implements Result {
+        public InvalidFields {
+            errors = List.copyOf(errors);
         }
     }
 
     public static Result parse(String text, Syntax syntax) {
         try {
-            var documents = Documents.read(text, syntax);
-            var first = documents.getFirst();
-            if (documents.size() > 1 || first.isArray()) {
-                return several(flat(documents).toList());
+            var documents = DocumentParser.read(text, syntax);
+            var firstDocument = documents.getFirst();
+            if (documents.size() > 1 || firstDocument.isArray()) {
+                return parseList(flatten(documents).toList());
             }
-            return SpecReader.read(Documents.object(first, EXPECTED));
-        } catch (Unreadable e) {
-            return new Malformed(e.why());
+            return SpecReader.read(DocumentParser.requireObject(firstDocument, EXPECTED_CONTENT));
+        } catch (UnreadableInputException e) {
+            return new Malformed(e.reason());
         }
     }
 
     /** The objects in a text, be they one, a list or several documents; none if it is malformed. */
-    public static Stream<JsonNode> objects(String text, Syntax syntax) {
+    public static Stream<JsonNode> vmObjects(String text, Syntax syntax) {
         try {
-            return flat(Documents.read(text, syntax)).filter(JsonNode::isObject);
-        } catch (Unreadable e) {
+            return flatten(DocumentParser.read(text, syntax)).filter(JsonNode::isObject);
+        } catch (UnreadableInputException e) {
             return Stream.empty();
         }
     }
 
-    private static Stream<JsonNode> flat(List<JsonNode> documents) {
+    private static Stream<JsonNode> flatten(List<JsonNode> documents) {
         return documents.stream()
                 .flatMap(tree -> tree.isArray() ? tree.valueStream() : Stream.of(tree));
     }
 
-    private static Result several(List<JsonNode> nodes) {
+    private static Result parseList(List<JsonNode> nodes) {
         if (nodes.isEmpty()) {
             return new Malformed("the list contains no VMs");
         }
-        if (nodes.size() > MOST_VMS) {
+        if (nodes.size() > MAX_VMS_PER_REQUEST) {
             return new Malformed(
                     "found %d VMs, but at most %d can be created per request"
-                            .formatted(nodes.size(), MOST_VMS));
+                            .formatted(nodes.size(), MAX_VMS_PER_REQUEST));
         }
         var specs = new ArrayList<VmSpec>();
-        var faults = new ArrayList<Fault>();
+        var errors = new ArrayList<FieldError>();
         var names = new HashSet<String>();
         for (int i = 0; i < nodes.size(); i++) {
             try {
-                Documents.object(nodes.get(i), EXPECTED);
-            } catch (Unreadable e) {
-                return new Malformed("list entry %d is invalid: %s".formatted(i + 1, e.why()));
+                DocumentParser.requireObject(nodes.get(i), EXPECTED_CONTENT);
+            } catch (UnreadableInputException e) {
+                return new Malformed("list entry %d is invalid: %s".formatted(i + 1, e.reason()));
             }
-            var name = Fields.shown(nodes.get(i).path("name").asText("#" + (i + 1)));
+            var name = FieldReader.toDisplayText(nodes.get(i).path("name").asText("#" + (i + 1)));
             switch (SpecReader.read(nodes.get(i))) {
                 case Parsed(var spec) -> specs.add(spec);
-                case Invalid(var found) ->
-                        found.forEach(fault ->
-                                faults.add(new Fault(name + "." + fault.field(), fault.why())));
-                case Several _, Malformed _ ->
+                case InvalidFields(var vmErrors) ->
+                        vmErrors.forEach(error ->
+                                errors.add(new FieldError(name + "." + error.field(), error.reason())));
+                case ParsedList _, Malformed _ ->
                         throw new IllegalStateException("Unexpected parse result for a single VM");
             }
             if (!names.add(name)) {
-                faults.add(
-                        new Fault(
+                errors.add(
+                        new FieldError(
                                 name + ".name",
                                 "must be unique, but two VMs in this request have this name"));
             }
         }
-        return faults.isEmpty() ? new Several(specs) : new Invalid(faults);
+        return errors.isEmpty() ? new ParsedList(specs) : new InvalidFields(errors);
     }
 }

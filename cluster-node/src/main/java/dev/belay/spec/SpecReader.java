@@ -1,29 +1,29 @@
 package dev.belay.spec;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.input.Addresses;
+import dev.belay.input.NicAddresses;
 import dev.belay.input.Amounts;
-import dev.belay.input.Choice;
-import dev.belay.input.Documents;
-import dev.belay.input.Fields;
-import dev.belay.input.Fields.Element;
-import dev.belay.model.CardModel;
+import dev.belay.input.EnumChoice;
+import dev.belay.input.DocumentParser;
+import dev.belay.input.FieldReader;
+import dev.belay.input.FieldReader.Element;
+import dev.belay.model.NicModel;
 import dev.belay.model.CdromSpec;
 import dev.belay.model.CloudNetwork;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.DiskBus;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
-import dev.belay.model.Fault;
+import dev.belay.model.FieldError;
 import dev.belay.model.Firmware;
-import dev.belay.model.GuestSystem;
+import dev.belay.model.GuestOs;
 import dev.belay.model.Ipv6;
 import dev.belay.model.KernelBoot;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.NicSpec;
 import dev.belay.model.Placement;
 import dev.belay.model.ServerName;
-import dev.belay.model.Shutdown;
+import dev.belay.model.ShutdownPolicy;
 import dev.belay.model.Slots;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
@@ -41,204 +41,204 @@ import java.util.stream.Stream;
 
 /** The rules of a VM's specification, field by field. */
 public final class SpecReader {
-    public static final int MOST_CPUS = 64;
-    public static final int MOST_DISKS = 16;
-    public static final int LEAST_MEMORY_MIB = 16;
-    public static final int MOST_MEMORY_MIB = 4 * 1024 * 1024;
+    public static final int MAX_CPUS = 64;
+    public static final int MAX_DISKS = 16;
+    public static final int MIN_MEMORY_MIB = 16;
+    public static final int MAX_MEMORY_MIB = 4 * 1024 * 1024;
 
     /** QEMU's command has room for no more. */
-    public static final int MOST_NICS = 4;
+    public static final int MAX_NICS = 4;
 
     /** The ports of the one controller that a VM has. */
-    public static final int MOST_SATA = 6;
+    public static final int MAX_SATA_DEVICES = 6;
 
-    private static final int LONGEST_PATH = 1024;
-    private static final int LEAST_BUDGET_MILLIS = 50;
-    private static final int MOST_BUDGET_MILLIS = 10_000;
-    private static final int LONGEST_SHUTDOWN_SECONDS = 24 * 60 * 60;
-    public static final String PATH_FORM =
+    private static final int MAX_PATH_LENGTH = 1024;
+    private static final int MIN_LATENCY_BUDGET_MILLIS = 50;
+    private static final int MAX_LATENCY_BUDGET_MILLIS = 10_000;
+    private static final int MAX_SHUTDOWN_SECONDS = 24 * 60 * 60;
+    public static final String PATH_FORMAT_DESCRIPTION =
             "an absolute path on the server, like /srv/vms/web.qcow2";
-    static final Pattern DISK_NAME = Pattern.compile("[a-zA-Z][a-zA-Z0-9-]{0,30}");
-    public static final Pattern BRIDGE = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,14}");
+    static final Pattern DEVICE_NAME_PATTERN = Pattern.compile("[a-zA-Z][a-zA-Z0-9-]{0,30}");
+    public static final Pattern BRIDGE_NAME_PATTERN = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,14}");
 
     /** All fields that {@code vm show --json} prints. */
-    private static final Set<String> SHOWN =
-            Stream.of(SpecFields.STATUS, SpecFields.names(), List.of("adopted"))
+    private static final Set<String> API_OUTPUT_FIELDS =
+            Stream.of(SpecFields.STATUS_FIELDS, SpecFields.names(), List.of("adopted"))
                     .flatMap(Collection::stream)
                     .collect(Collectors.toUnmodifiableSet());
 
-    private final List<Fault> faults = new ArrayList<>();
+    private final List<FieldError> errors = new ArrayList<>();
     private final DeviceReader devices = new DeviceReader();
-    private final Fields vm;
+    private final FieldReader vm;
 
     /**
      * Whether this is what {@code vm show --json} printed: it has fields that nobody writes by
      * hand. Only then are other fields of a VM's state passed over.
      */
-    private final boolean wasShown;
+    private final boolean isApiOutput;
 
     private SpecReader(JsonNode node) {
-        vm = new Fields(node, "", faults);
-        wasShown = Stream.of("state", "epoch", "explanation").allMatch(node::has);
+        vm = new FieldReader(node, "", errors);
+        isApiOutput = Stream.of("state", "epoch", "explanation").allMatch(node::has);
     }
 
     static SpecParser.Result read(JsonNode node) {
         var reader = new SpecReader(node);
-        var spec = reader.spec();
-        return reader.faults.isEmpty()
+        var spec = reader.readSpec();
+        return reader.errors.isEmpty()
                 ? new SpecParser.Parsed(spec)
-                : new SpecParser.Invalid(reader.faults);
+                : new SpecParser.InvalidFields(reader.errors);
     }
 
-    private VmSpec spec() {
-        var name = name();
-        int cpus = vm.number("cpus", 1, MOST_CPUS, Optional.of(1));
-        int memory = vm.mebibytes("memoryMiB", LEAST_MEMORY_MIB, MOST_MEMORY_MIB, Optional.empty());
-        var level = vm.choice("level", Choice.LEVEL).orElse(Level.RESTART);
+    private VmSpec readSpec() {
+        var name = readName();
+        int cpus = vm.number("cpus", 1, MAX_CPUS, Optional.of(1));
+        int memoryMib = vm.mebibytes("memoryMiB", MIN_MEMORY_MIB, MAX_MEMORY_MIB, Optional.empty());
+        var level = vm.choice("level", EnumChoice.LEVEL).orElse(ProtectionLevel.RESTART);
         int priority = vm.number("priority", 0, 1000, Optional.of(100));
-        var placement = vm.object("placement").map(this::placement).orElse(Placement.ANYWHERE);
-        var boot = boot();
-        var disks = vm.list("disks", MOST_DISKS, this::disk);
-        unique("disks", disks.stream().map(DiskSpec::name).toList());
-        if (disks.isEmpty() && !vm.has("kernel") && !vm.faulty("kernel") && !vm.faulty("disks")) {
-            vm.fault(
+        var placement = vm.object("placement").map(this::readPlacement).orElse(Placement.ANYWHERE);
+        var boot = readBoot();
+        var disks = vm.list("disks", MAX_DISKS, this::readDisk);
+        checkUnique("disks", disks.stream().map(DiskSpec::name).toList());
+        if (disks.isEmpty() && !vm.has("kernel") && !vm.hasError("kernel") && !vm.hasError("disks")) {
+            vm.addError(
                     "disks",
                     "at least one disk is required, because a VM boots from its first disk unless kernel and initrd are set");
         }
-        var nics = vm.list("nics", MOST_NICS, this::nic);
-        unique("nics", nics.stream().map(NicSpec::mac).toList());
-        var budget = latencyBudget();
-        var shutdown = shutdown();
+        var nics = vm.list("nics", MAX_NICS, this::readNic);
+        checkUnique("nics", nics.stream().map(NicSpec::mac).toList());
+        var latencyBudget = readLatencyBudget();
+        var shutdown = readShutdown();
         boolean guestAgent = vm.flag("guestAgent", false);
         var screen = vm.flag("screen");
-        var system = vm.choice("system", Choice.SYSTEM).orElse(GuestSystem.LINUX);
-        var cdroms = vm.list("cdroms", MOST_SATA, this::cdrom);
-        unique("cdroms", cdroms.stream().map(CdromSpec::name).toList());
-        refuseTooManyPorts(disks, cdroms);
-        var firmware = vm.choice("firmware", Choice.FIRMWARE).orElse(Firmware.BIOS);
+        var guestOs = vm.choice("system", EnumChoice.GUEST_OS).orElse(GuestOs.LINUX);
+        var cdroms = vm.list("cdroms", MAX_SATA_DEVICES, this::readCdrom);
+        checkUnique("cdroms", cdroms.stream().map(CdromSpec::name).toList());
+        checkSataPorts(disks, cdroms);
+        var firmware = vm.choice("firmware", EnumChoice.FIRMWARE).orElse(Firmware.BIOS);
         var vapic = vm.flag("vapic");
         boolean secureBoot2023 = vm.flag("secureBoot2023", false);
         if (secureBoot2023 && firmware != Firmware.UEFI_SECURE) {
-            vm.fault("secureBoot2023", "requires firmware: uefi-secure");
+            vm.addError("secureBoot2023", "requires firmware: uefi-secure");
         }
-        var firstStart = CloudInitReader.read(vm);
-        var hardware = HardwareReader.read(vm, system);
-        var description = LabelReader.description(vm);
-        var tags = LabelReader.tags(vm);
-        var after = LabelReader.after(vm);
-        var bootOrder = DeviceReader.bootOrder(vm);
-        vm.refuseOthers(wasShown ? SHOWN : Set.of());
-        return VmSpec.of(name, memory)
+        var cloudInit = CloudInitReader.read(vm);
+        var hardware = HardwareReader.read(vm, guestOs);
+        var description = LabelReader.readDescription(vm);
+        var tags = LabelReader.readTags(vm);
+        var startAfter = LabelReader.readStartAfter(vm);
+        var bootOrder = DeviceReader.readBootOrder(vm);
+        vm.rejectUnknownFields(isApiOutput ? API_OUTPUT_FIELDS : Set.of());
+        return VmSpec.of(name, memoryMib)
                 .withCpus(cpus)
                 .withBoot(boot)
-                .withDisks(InternalDisks.among(disks, firmware, hardware, vm))
+                .withDisks(InternalDisks.addTo(disks, firmware, hardware, vm))
                 .withHardware(hardware)
                 .withDescription(description)
                 .withTags(tags)
-                .withAfter(after)
+                .withAfter(startAfter)
                 .withNics(nics)
                 .withSlots(devices.slots())
                 .withBootOrder(bootOrder)
                 .withLevel(level)
                 .withPlacement(placement)
                 .withPriority(priority)
-                .withLatencyBudgetMillis(budget)
+                .withLatencyBudgetMillis(latencyBudget)
                 .withShutdown(shutdown)
                 .withGuestAgent(guestAgent)
                 .withScreen(screen)
                 .withVapic(vapic)
-                .withSystem(system)
+                .withGuestOs(guestOs)
                 .withCdroms(cdroms)
                 .withFirmware(firmware)
                 .withSecureBoot2023(secureBoot2023)
-                .withCloudInit(firstStart.map(CloudInitReader::cloudInit))
+                .withCloudInit(cloudInit.map(CloudInitReader::cloudInit))
                 .withCloudNetwork(
-                        firstStart.map(CloudInitReader::network).orElse(CloudNetwork.NONE));
+                        cloudInit.map(CloudInitReader::network).orElse(CloudNetwork.NONE));
     }
 
     /** CD drives and SATA disks stand at the same controller. */
-    private void refuseTooManyPorts(List<DiskSpec> disks, List<CdromSpec> cdroms) {
-        long sata = disks.stream().filter(disk -> disk.bus() == DiskBus.SATA).count();
-        if (sata + cdroms.size() > MOST_SATA) {
-            vm.fault(
+    private void checkSataPorts(List<DiskSpec> disks, List<CdromSpec> cdroms) {
+        long sataDisks = disks.stream().filter(disk -> disk.bus() == DiskBus.SATA).count();
+        if (sataDisks + cdroms.size() > MAX_SATA_DEVICES) {
+            vm.addError(
                     "cdroms",
                     "at most %d SATA disks and CD drives are allowed in total, but got %d"
-                            .formatted(MOST_SATA, sata + cdroms.size()));
+                            .formatted(MAX_SATA_DEVICES, sataDisks + cdroms.size()));
         }
     }
 
-    private Optional<CdromSpec> cdrom(Element element) {
+    private Optional<CdromSpec> readCdrom(Element element) {
         return vm.object(element)
                 .map(drive -> {
-                    var name = deviceName(drive, "drive");
-                    var image = image(drive, "image");
-                    devices.slot(drive, element.field(), Slots.Bus.SATA);
-                    drive.refuseOthers();
+                    var name = readDeviceName(drive, "drive");
+                    var image = readImage(drive, "image");
+                    devices.readSlot(drive, element.field(), Slots.Bus.SATA);
+                    drive.rejectUnknownFields();
                     return new CdromSpec(name, image);
                 });
     }
 
-    private Shutdown shutdown() {
-        var usual = Shutdown.DEFAULT;
-        return new Shutdown(
-                vm.choice("onPowerOff", Choice.ON_POWER_OFF).orElse(usual.onPowerOff()),
+    private ShutdownPolicy readShutdown() {
+        var defaults = ShutdownPolicy.DEFAULT;
+        return new ShutdownPolicy(
+                vm.choice("onPowerOff", EnumChoice.ON_POWER_OFF).orElse(defaults.onPowerOff()),
                 vm.number(
                         "shutdownSeconds",
                         1,
-                        LONGEST_SHUTDOWN_SECONDS,
-                        Optional.of(usual.seconds())));
+                        MAX_SHUTDOWN_SECONDS,
+                        Optional.of(defaults.seconds())));
     }
 
-    private Optional<Integer> latencyBudget() {
+    private Optional<Integer> readLatencyBudget() {
         var field = "latencyBudgetMillis";
-        int millis = vm.number(field, LEAST_BUDGET_MILLIS, MOST_BUDGET_MILLIS, Optional.of(0));
+        int millis = vm.number(field, MIN_LATENCY_BUDGET_MILLIS, MAX_LATENCY_BUDGET_MILLIS, Optional.of(0));
         return Optional.of(millis).filter(_ -> vm.has(field));
     }
 
-    private VmName name() {
+    private VmName readName() {
         var text =
                 vm.required(
                         "name",
                         vm.text("name", 200),
                         "1 to 40 characters (a-z, 0-9 or '-'), starting with a letter");
-        return legal(vm, "name", text, VmName::new, NameSuggestion.of(text, "vm"))
+        return parseName(vm, "name", text, VmName::new, NameSuggestion.of(text, "vm"))
                 .orElse(new VmName("unnamed"));
     }
 
-    private Placement placement(Fields fields) {
+    private Placement readPlacement(FieldReader fields) {
         var placement =
                 new Placement(
-                        servers(fields, "only"),
-                        servers(fields, "prefer"),
-                        servers(fields, "avoid"),
-                        LabelReader.apart(fields));
-        fields.refuseOthers();
+                        readServers(fields, "only"),
+                        readServers(fields, "prefer"),
+                        readServers(fields, "avoid"),
+                        LabelReader.readAntiAffinityGroup(fields));
+        fields.rejectUnknownFields();
         return placement;
     }
 
-    private static List<ServerName> servers(Fields fields, String field) {
+    private static List<ServerName> readServers(FieldReader fields, String field) {
         return fields.list(
                 field,
                 100,
                 element -> {
                     if (element.node().isValueNode()) {
-                        return legal(
+                        return parseName(
                                 fields,
                                 element.field(),
                                 element.node().asText(),
                                 ServerName::new,
                                 "");
                     }
-                    fields.fault(
+                    fields.addError(
                             element.field(),
-                            "expected a server name, but got " + Documents.kind(element.node()));
+                            "expected a server name, but got " + DocumentParser.describeValue(element.node()));
                     return Optional.empty();
                 });
     }
 
-    private Optional<KernelBoot> boot() {
-        var kernel = path(vm, "kernel");
-        var initrd = path(vm, "initrd");
+    private Optional<KernelBoot> readBoot() {
+        var kernel = readPath(vm, "kernel");
+        var initrd = readPath(vm, "initrd");
         // Backups and vm show write an empty one.
         var commandLine =
                 vm.isEmptyText("commandLine")
@@ -246,91 +246,91 @@ public final class SpecReader {
                         : vm.text("commandLine", 2000);
         if (!vm.has("kernel")) {
             if (vm.has("initrd") || vm.has("commandLine")) {
-                vm.fault("kernel", "missing; required when initrd or commandLine is set");
+                vm.addError("kernel", "missing; required when initrd or commandLine is set");
             }
             return Optional.empty();
         }
         if (!vm.has("initrd")) {
-            vm.fault("initrd", "missing; required when kernel is set. Specify " + PATH_FORM);
+            vm.addError("initrd", "missing; required when kernel is set. Specify " + PATH_FORMAT_DESCRIPTION);
         }
-        return kernel.flatMap(k -> initrd.map(i -> new KernelBoot(k, i, commandLine.orElse(""))));
+        return kernel.flatMap(kernelPath -> initrd.map(initrdPath -> new KernelBoot(kernelPath, initrdPath, commandLine.orElse(""))));
     }
 
-    private Optional<DiskSpec> disk(Element element) {
-        return vm.object(element).map(this::disk);
+    private Optional<DiskSpec> readDisk(Element element) {
+        return vm.object(element).map(this::readDisk);
     }
 
     /**
-     * @param what it is, for the proposal of another name
+     * @param deviceType it is, for the proposal of another name
      */
-    private static String deviceName(Fields device, String what) {
-        var form = "1 to 31 letters, digits or '-', starting with a letter";
-        var name = device.required("name", device.text("name", 200), form);
-        if (!name.isEmpty() && !DISK_NAME.matcher(name).matches()) {
-            device.fault(
+    private static String readDeviceName(FieldReader device, String deviceType) {
+        var expected = "1 to 31 letters, digits or '-', starting with a letter";
+        var name = device.required("name", device.text("name", 200), expected);
+        if (!name.isEmpty() && !DEVICE_NAME_PATTERN.matcher(name).matches()) {
+            device.addError(
                     "name",
                     "expected %s, but got '%s'%s"
-                            .formatted(form, Fields.shown(name), NameSuggestion.of(name, what)));
+                            .formatted(expected, FieldReader.toDisplayText(name), NameSuggestion.of(name, deviceType)));
         }
         return name;
     }
 
-    private DiskSpec disk(Fields disk) {
-        var name = deviceName(disk, "disk");
-        var given = disk.choice("kind", Choice.DISK_KIND);
+    private DiskSpec readDisk(FieldReader disk) {
+        var name = readDeviceName(disk, "disk");
+        var explicitKind = disk.choice("kind", EnumChoice.DISK_KIND);
         if (!disk.has("kind")) {
-            disk.fault("kind", "missing; expected " + Choice.DISK_KIND.expected());
+            disk.addError("kind", "missing; expected " + EnumChoice.DISK_KIND.describeOptions());
         }
-        var kind = given.orElse(DiskKind.SHARED);
+        var kind = explicitKind.orElse(DiskKind.SHARED);
         // A backup's specification names an image of the cluster there.
-        var path = file(disk, "path", wasShown || kind.isMade());
-        var image = image(disk, "image");
+        var path = readLocation(disk, "path", isApiOutput || kind.isMade());
+        var image = readImage(disk, "image");
         if (disk.has("path") && disk.has("image")) {
-            disk.fault("image", "specify either path or image, not both");
+            disk.addError("image", "specify either path or image, not both");
         }
-        boolean file = disk.has("path") || disk.has("image");
-        if (kind == DiskKind.MIRRORED && disk.has("path") && !wasShown) {
-            disk.fault(
+        boolean hasFile = disk.has("path") || disk.has("image");
+        if (kind == DiskKind.MIRRORED && disk.has("path") && !isApiOutput) {
+            disk.addError(
                     "path",
                     "not allowed for a mirrored disk, which Belay stores in each server's data directory; specify image (the initial contents) or sizeMiB");
         }
-        if (!file && given.isPresent() && !kind.isMade()) {
-            disk.fault("path", "missing; a %s disk needs %s".formatted(word(kind), PATH_FORM));
+        if (!hasFile && explicitKind.isPresent() && !kind.isMade()) {
+            disk.addError("path", "missing; a %s disk needs %s".formatted(label(kind), PATH_FORMAT_DESCRIPTION));
         }
-        var bus = disk.choice("bus", Choice.DISK_BUS).orElse(DiskBus.VIRTIO);
-        var size = size(disk, kind, file || bus == DiskBus.FLASH);
-        var where = path.or(() -> image);
-        var format = format(disk, where);
+        var bus = disk.choice("bus", EnumChoice.DISK_BUS).orElse(DiskBus.VIRTIO);
+        var size = readSize(disk, kind, hasFile || bus == DiskBus.FLASH);
+        var source = path.or(() -> image);
+        var format = readFormat(disk, source);
         boolean readOnly = disk.flag("readOnly", false);
         if (readOnly && kind.isMade()) {
-            disk.fault(
+            disk.addError(
                     "readOnly",
                     "allowed only for a shared or local disk; %s %s disk is private to the VM, and its image is never modified"
-                            .formatted(article(kind), word(kind)));
+                            .formatted(indefiniteArticle(kind), label(kind)));
         }
         boolean fastPath = disk.flag("fastPath", false);
         if (fastPath && (bus == DiskBus.FLASH || bus == DiskBus.TPM)) {
-            disk.fault("fastPath", "not allowed for the Secure Boot disk or the TPM disk");
+            disk.addError("fastPath", "not allowed for the Secure Boot disk or the TPM disk");
         }
         boolean preallocate = disk.flag("preallocate", false);
         if (preallocate && kind == DiskKind.EPHEMERAL) {
-            disk.fault("preallocate", "not allowed for an ephemeral disk, which is always thin");
+            disk.addError("preallocate", "not allowed for an ephemeral disk, which is always thin");
         }
-        devices.diskSlot(disk, bus);
-        disk.refuseOthers();
-        return new DiskSpec(name, kind, where, format, size, readOnly, bus, fastPath, preallocate);
+        devices.readDiskSlot(disk, bus);
+        disk.rejectUnknownFields();
+        return new DiskSpec(name, kind, source, format, size, readOnly, bus, fastPath, preallocate);
     }
 
-    private static int size(Fields disk, DiskKind kind, boolean file) {
-        int size = disk.mebibytes("sizeMiB", 0, Amounts.MOST_DISK_MIB, Optional.of(0));
-        if (kind.isMade() && !file && size == 0 && !disk.faulty("sizeMiB")) {
-            disk.fault(
+    private static int readSize(FieldReader disk, DiskKind kind, boolean hasFile) {
+        int size = disk.mebibytes("sizeMiB", 0, Amounts.MAX_DISK_MIB, Optional.of(0));
+        if (kind.isMade() && !hasFile && size == 0 && !disk.hasError("sizeMiB")) {
+            disk.addError(
                     "sizeMiB",
                     "required for %s %s disk without an image, for example 20G (1 to %d MiB)"
-                            .formatted(article(kind), word(kind), Amounts.MOST_DISK_MIB));
+                            .formatted(indefiniteArticle(kind), label(kind), Amounts.MAX_DISK_MIB));
         }
-        if (size > 0 && file && !kind.isMade()) {
-            disk.fault(
+        if (size > 0 && hasFile && !kind.isMade()) {
+            disk.addError(
                     "sizeMiB",
                     "allowed only for an ephemeral or mirrored disk; to enlarge this disk, run qemu-img resize on its file");
         }
@@ -339,30 +339,30 @@ public final class SpecReader {
 
     /**
      * The disk's format; empty: a server has to look. What it finds stays with the VM, see {@link
-     * FileFormats}.
+     * DiskFormatResolver}.
      */
-    private static String format(Fields disk, Optional<String> file) {
-        var form = "raw or qcow2";
-        var given =
+    private static String readFormat(FieldReader disk, Optional<String> file) {
+        var expected = "raw or qcow2";
+        var explicitFormat =
                 disk.text("format", 100)
                         .map(text -> text.toLowerCase(Locale.ROOT))
                         .filter(text -> {
-                            boolean ok = List.of("raw", "qcow2").contains(text);
-                            if (!ok) {
-                                disk.fault(
+                            boolean isSupported = List.of("raw", "qcow2").contains(text);
+                            if (!isSupported) {
+                                disk.addError(
                                         "format",
                                         "must be %s, not '%s'; convert other formats with: qemu-img convert -O qcow2 <file> <new file>"
-                                                .formatted(form, Fields.shown(text)));
+                                                .formatted(expected, FieldReader.toDisplayText(text)));
                             }
-                            return ok;
+                            return isSupported;
                         });
-        return given.orElse(file.isEmpty() || disk.has("format") ? "raw" : "");
+        return explicitFormat.orElse(file.isEmpty() || disk.has("format") ? "raw" : "");
     }
 
-    private Optional<NicSpec> nic(Element element) {
+    private Optional<NicSpec> readNic(Element element) {
         return vm.object(element)
                 .map(nic -> {
-                    var form =
+                    var expected =
                             "the name of a network bridge on the server, at most 15 letters, digits, '-', '_' or '.'";
                     var bridge =
                             nic.required(
@@ -370,42 +370,42 @@ public final class SpecReader {
                                     nic.text(
                                             "bridge",
                                             200,
-                                            form,
-                                            text -> BRIDGE.matcher(text).matches()),
-                                    form);
+                                            expected,
+                                            text -> BRIDGE_NAME_PATTERN.matcher(text).matches()),
+                                    expected);
                     var mac =
                             nic.text(
                                             "mac",
                                             100,
-                                            Addresses.MAC_FORM,
-                                            text -> Addresses.mac(text).isPresent())
-                                    .flatMap(Addresses::mac)
+                                            NicAddresses.MAC_FORMAT_DESCRIPTION,
+                                            text -> NicAddresses.parseMac(text).isPresent())
+                                    .flatMap(NicAddresses::parseMac)
                                     .orElse("");
                     var address =
                             nic.text(
                                     "address",
                                     100,
                                     "an IP address like 192.0.2.7 or 2001:db8::7",
-                                    Addresses::isIp);
-                    var model = nic.choice("model", Choice.CARD_MODEL).orElse(CardModel.VIRTIO);
+                                    NicAddresses::isIpAddress);
+                    var model = nic.choice("model", EnumChoice.NIC_MODEL).orElse(NicModel.VIRTIO);
                     boolean vhost = nic.flag("vhost", false);
-                    if (vhost && model != CardModel.VIRTIO) {
-                        nic.fault("vhost", "requires model: virtio");
+                    if (vhost && model != NicModel.VIRTIO) {
+                        nic.addError("vhost", "requires model: virtio");
                     }
-                    int id = nic.number("vlan", 1, NicSpec.MAX_VLAN, Optional.of(0));
-                    var vlan = Optional.of(id).filter(_ -> nic.has("vlan"));
-                    var ipv6 = nic.choice("ipv6", Choice.IPV6).orElse(Ipv6.DROPPED);
-                    devices.slot(nic, element.field(), Slots.Bus.NIC);
-                    nic.refuseOthers();
+                    int vlanId = nic.number("vlan", 1, NicSpec.MAX_VLAN, Optional.of(0));
+                    var vlan = Optional.of(vlanId).filter(_ -> nic.has("vlan"));
+                    var ipv6 = nic.choice("ipv6", EnumChoice.IPV6).orElse(Ipv6.DROPPED);
+                    devices.readSlot(nic, element.field(), Slots.Bus.NIC);
+                    nic.rejectUnknownFields();
                     return new NicSpec(bridge, mac, address, model, vhost, vlan, ipv6);
                 });
     }
 
-    private void unique(String field, List<String> keys) {
+    private void checkUnique(String field, List<String> keys) {
         var seen = new HashSet<String>();
         for (int i = 0; i < keys.size(); i++) {
             if (!keys.get(i).isEmpty() && !seen.add(keys.get(i))) {
-                vm.fault(
+                vm.addError(
                         "%s[%d].%s".formatted(field, i, field.equals("nics") ? "mac" : "name"),
                         "must be unique within the VM, but '%s' appears twice"
                                 .formatted(keys.get(i)));
@@ -414,34 +414,34 @@ public final class SpecReader {
     }
 
     /** A path, or the name of an image of the cluster, which {@link ImageResolver} looks for. */
-    public static Optional<String> image(Fields fields, String field) {
-        return file(fields, field, true);
+    public static Optional<String> readImage(FieldReader fields, String field) {
+        return readLocation(fields, field, true);
     }
 
-    private static Optional<String> path(Fields fields, String field) {
-        return file(fields, field, false);
+    private static Optional<String> readPath(FieldReader fields, String field) {
+        return readLocation(fields, field, false);
     }
 
-    private static Optional<String> file(Fields fields, String field, boolean mayBeNamed) {
-        return fields.text(field, LONGEST_PATH)
+    private static Optional<String> readLocation(FieldReader fields, String field, boolean allowsImageName) {
+        return fields.text(field, MAX_PATH_LENGTH)
                 .filter(text -> {
-                    boolean isNamed = mayBeNamed && ClusterImage.NAME.matcher(text).matches();
-                    if (isNamed || (text.startsWith("/") && !text.endsWith("/"))) {
+                    boolean isImageName = allowsImageName && ClusterImage.NAME_PATTERN.matcher(text).matches();
+                    if (isImageName || (text.startsWith("/") && !text.endsWith("/"))) {
                         return true;
                     }
-                    fields.fault(
+                    fields.addError(
                             field,
                             "expected %s, but got '%s'%s"
-                                    .formatted(PATH_FORM, Fields.shown(text), remedy(text)));
+                                    .formatted(PATH_FORMAT_DESCRIPTION, FieldReader.toDisplayText(text), urlHint(text)));
                     return false;
                 });
     }
 
     /** What to do about an address where a path should be; may be empty. */
-    private static String remedy(String text) {
-        var local = text.replaceFirst("^file:(//(localhost)?)?(?=/[^/])", "");
-        if (!local.equals(text)) {
-            return "; use " + Fields.shown(local);
+    private static String urlHint(String text) {
+        var localPath = text.replaceFirst("^file:(//(localhost)?)?(?=/[^/])", "");
+        if (!localPath.equals(text)) {
+            return "; use " + FieldReader.toDisplayText(localPath);
         }
         if (text.matches("(https?|ftps?)://.*")) {
             return "; download it to each server first: curl -fLo /srv/images/<name> <url>";
@@ -451,30 +451,30 @@ public final class SpecReader {
                 : "";
     }
 
-    private static <T> Optional<T> legal(
-            Fields fields, String field, String text, Function<String, T> make, String proposal) {
+    private static <T> Optional<T> parseName(
+            FieldReader fields, String field, String text, Function<String, T> constructor, String suggestion) {
         if (text.isEmpty() && !field.contains("[")) {
             // The fault was told when it was read.
             return Optional.empty();
         }
         try {
-            return Optional.of(make.apply(text));
+            return Optional.of(constructor.apply(text));
         } catch (IllegalArgumentException e) {
-            var why = String.valueOf(e.getMessage()).lines().findFirst().orElse("");
-            var clause =
-                    why.startsWith("VM")
-                            ? why
-                            : Character.toLowerCase(why.charAt(0)) + why.substring(1);
-            fields.fault(field, clause + proposal);
+            var message = String.valueOf(e.getMessage()).lines().findFirst().orElse("");
+            var errorText =
+                    message.startsWith("VM")
+                            ? message
+                            : Character.toLowerCase(message.charAt(0)) + message.substring(1);
+            fields.addError(field, errorText + suggestion);
             return Optional.empty();
         }
     }
 
-    private static String article(DiskKind kind) {
+    private static String indefiniteArticle(DiskKind kind) {
         return kind == DiskKind.EPHEMERAL ? "an" : "a";
     }
 
-    private static String word(DiskKind kind) {
+    private static String label(DiskKind kind) {
         return kind.name().toLowerCase(Locale.ROOT);
     }
 }

@@ -1,6 +1,6 @@
 package dev.belay.spec;
 
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -18,11 +18,11 @@ import java.util.stream.Collectors;
  */
 final class SshKeys {
     private static final int MAX_LENGTH = 16 * 1024;
-    private static final Pattern KEY =
+    private static final Pattern KEY_PATTERN =
             Pattern.compile("(?:^|\\s)((?:ssh|ecdsa|sk)-\\S++)[ \\t]++([A-Za-z0-9+/=]++)(?:\\s|$)");
 
     /** How many length-prefixed parts a key has, with its type. */
-    private static final Map<String, Integer> PARTS =
+    private static final Map<String, Integer> FIELD_COUNT_BY_TYPE =
             Map.of(
                     "ssh-ed25519",
                     2,
@@ -42,7 +42,7 @@ final class SshKeys {
     private SshKeys() {}
 
     /** Returns the keys as lines of {@code authorized_keys}. */
-    static Optional<List<String>> read(Fields fields, Fields.Element element) {
+    static Optional<List<String>> read(FieldReader fields, FieldReader.Element element) {
         var text = element.node().asText().replace("\uFEFF", "").strip();
         var lines =
                 text.startsWith("---- BEGIN SSH2 PUBLIC KEY")
@@ -53,10 +53,10 @@ final class SshKeys {
                                 .toList();
         if (text.length() <= MAX_LENGTH
                 && !lines.isEmpty()
-                && lines.stream().allMatch(KEY.asPredicate())) {
+                && lines.stream().allMatch(KEY_PATTERN.asPredicate())) {
             return Optional.of(lines);
         }
-        fields.fault(
+        fields.addError(
                 element.field(),
                 "expected a public key from a .pub file, like 'ssh-ed25519 AAAA… you@host'"
                         + (text.contains("PRIVATE KEY") || text.startsWith("PuTTY-User-Key")
@@ -73,7 +73,7 @@ final class SshKeys {
                         .map(String::strip)
                         .filter(line -> !line.startsWith("----") && !line.contains(":"))
                         .collect(Collectors.joining());
-        return parts(data).stream()
+        return decodeFields(data).stream()
                 .findFirst()
                 .filter(type -> type.matches("[a-z0-9@.-]+"))
                 .map(type -> type + " " + data)
@@ -81,44 +81,44 @@ final class SshKeys {
     }
 
     /** Tells why nobody can log in with this key. */
-    static Optional<String> flaw(String line) {
-        return KEY.matcher(line)
+    static Optional<String> findProblem(String line) {
+        return KEY_PATTERN.matcher(line)
                 .results()
                 .findFirst()
                 .flatMap(key -> {
                     var type = key.group(1);
-                    var parts = parts(key.group(2));
-                    if (!PARTS.containsKey(type)) {
+                    var keyFields = decodeFields(key.group(2));
+                    if (!FIELD_COUNT_BY_TYPE.containsKey(type)) {
                         return Optional.of(
                                 "current OpenSSH does not accept this type in authorized_keys. Create a key with ssh-keygen -t ed25519");
                     }
-                    if (parts.size() != PARTS.get(type) || !parts.getFirst().equals(type)) {
+                    if (keyFields.size() != FIELD_COUNT_BY_TYPE.get(type) || !keyFields.getFirst().equals(type)) {
                         return Optional.of(
                                 "the key is truncated or damaged and will not work. Copy the whole line from the .pub file again");
                     }
                     return Optional.of(
                                     "several keys are on one line, and only the first is used. Put each key in a separate list entry")
                             .filter(_ ->
-                                    KEY.matcher(line.substring(key.end()))
+                                    KEY_PATTERN.matcher(line.substring(key.end()))
                                             .results()
-                                            .anyMatch(next -> next.group(2).startsWith("AAAA")));
+                                            .anyMatch(nextKey -> nextKey.group(2).startsWith("AAAA")));
                 });
     }
 
     /** Splits a key's data; empty if it is malformed. */
-    private static List<String> parts(String base64) {
+    private static List<String> decodeFields(String base64) {
         try {
             var data = ByteBuffer.wrap(Base64.getDecoder().decode(base64));
-            var parts = new ArrayList<String>();
+            var keyFields = new ArrayList<String>();
             while (data.hasRemaining()) {
                 int length = data.getInt();
-                parts.add(
+                keyFields.add(
                         StandardCharsets.ISO_8859_1
                                 .decode(data.slice(data.position(), length))
                                 .toString());
                 data.position(data.position() + length);
             }
-            return base64.length() % 4 == 0 ? parts : List.of();
+            return base64.length() % 4 == 0 ? keyFields : List.of();
         } catch (IllegalArgumentException
                 | IndexOutOfBoundsException
                 | BufferUnderflowException _) {

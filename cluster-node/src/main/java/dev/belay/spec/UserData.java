@@ -1,6 +1,6 @@
 package dev.belay.spec;
 
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import java.io.StringReader;
 import java.util.HashMap;
 import java.util.List;
@@ -23,7 +23,7 @@ import org.yaml.snakeyaml.nodes.ScalarNode;
  */
 final class UserData {
     /** Headers whose content is not checked; the last four are those of Cloudbase-Init. */
-    private static final List<String> UNCHECKED =
+    private static final List<String> UNCHECKED_HEADERS =
             List.of(
                     "#include",
                     "#cloud-boothook",
@@ -39,62 +39,62 @@ final class UserData {
     private UserData() {}
 
     /** Returns the text without what precedes its header; empty, and a fault, if it has none. */
-    static Optional<String> read(Fields fields, String written) {
-        var text = written.replaceFirst("^\uFEFF", "").stripLeading();
-        if (Stream.concat(UNCHECKED.stream(), Stream.of("#", "content-type:", "mime-version:"))
+    static Optional<String> read(FieldReader fields, String rawText) {
+        var text = rawText.replaceFirst("^\uFEFF", "").stripLeading();
+        if (Stream.concat(UNCHECKED_HEADERS.stream(), Stream.of("#", "content-type:", "mime-version:"))
                 .anyMatch(text.toLowerCase(Locale.ROOT)::startsWith)) {
             return Optional.of(text);
         }
-        fields.fault(
+        fields.addError(
                 "userData", "must begin with #cloud-config or #!, otherwise cloud-init ignores it");
         return Optional.empty();
     }
 
     /** Tells what cloud-init will ignore, and how to fix that. */
-    static Optional<String> flaw(String text) {
-        var lower = text.toLowerCase(Locale.ROOT);
-        var first = lower.lines().findFirst().orElse("");
-        if (UNCHECKED.stream().anyMatch(lower::startsWith)) {
+    static Optional<String> findProblem(String text) {
+        var lowercaseText = text.toLowerCase(Locale.ROOT);
+        var firstLine = lowercaseText.lines().findFirst().orElse("");
+        if (UNCHECKED_HEADERS.stream().anyMatch(lowercaseText::startsWith)) {
             return Optional.empty();
         }
-        if (!lower.startsWith("#")) {
+        if (!lowercaseText.startsWith("#")) {
             return Optional.of("cloud-init ignores it. Add the header MIME-Version: 1.0")
-                    .filter(_ -> !lower.contains("mime-version:"));
+                    .filter(_ -> !lowercaseText.contains("mime-version:"));
         }
-        if (first.matches("#cloud-config\\s+[^\\s#].*")
-                || (first.startsWith("#!") && text.strip().lines().count() == 1)) {
+        if (firstLine.matches("#cloud-config\\s+[^\\s#].*")
+                || (firstLine.startsWith("#!") && text.strip().lines().count() == 1)) {
             return Optional.of(
                     "the content is on the header line, so cloud-init ignores it. Use 'userData: |' instead of '>'");
         }
-        if (first.startsWith("#!")) {
+        if (firstLine.startsWith("#!")) {
             return Optional.of(
                             "a script with Windows line endings does not run. Convert it with dos2unix")
-                    .filter(_ -> lower.startsWith(first + "\r"));
+                    .filter(_ -> lowercaseText.startsWith(firstLine + "\r"));
         }
-        if (!first.startsWith("#cloud-config")) {
+        if (!firstLine.startsWith("#cloud-config")) {
             return Optional.of(
                     "cloud-init ignores it. Its first line must be exactly #cloud-config, or #! for a script; put comments below");
         }
-        return yaml(
+        return checkYaml(
                 text,
-                keys ->
+                entries ->
                         Optional.of(
                                         "cloud-init ignores 'network' in user data. Use cloudInit.address and gateway, or cloudInit.networkConfig")
-                                .filter(_ -> keys.containsKey("network")));
+                                .filter(_ -> entries.containsKey("network")));
     }
 
     /** Tells why a network configuration cannot work. */
-    static Optional<String> networkFault(String text) {
-        return yaml(
+    static Optional<String> findNetworkConfigProblem(String text) {
+        return checkYaml(
                 text,
-                top -> {
-                    var keys = top.get("network") instanceof MappingNode inner ? keys(inner) : top;
+                rootEntries -> {
+                    var entries = rootEntries.get("network") instanceof MappingNode inner ? entriesOf(inner) : rootEntries;
                     boolean isValid =
-                            scalar(keys, "config").equals("disabled")
-                                    || (scalar(keys, "version").equals("1")
-                                            && keys.containsKey("config"))
-                                    || (scalar(keys, "version").equals("2")
-                                            && keys.containsKey("ethernets"));
+                            scalar(entries, "config").equals("disabled")
+                                    || (scalar(entries, "version").equals("1")
+                                            && entries.containsKey("config"))
+                                    || (scalar(entries, "version").equals("2")
+                                            && entries.containsKey("ethernets"));
                     return Optional.of(
                                     "expected 'version: 2' with 'ethernets', or 'version: 1' with 'config'")
                             .filter(_ -> !isValid);
@@ -102,38 +102,38 @@ final class UserData {
     }
 
     /** Parses without building objects or expanding aliases. */
-    private static Optional<String> yaml(
+    private static Optional<String> checkYaml(
             String text, Function<Map<String, Node>, Optional<String>> check) {
         try {
             return switch (new Yaml(new LoaderOptions()).compose(new StringReader(text))) {
                 case null -> check.apply(Map.of());
-                case MappingNode mapping -> check.apply(keys(mapping));
+                case MappingNode mapping -> check.apply(entriesOf(mapping));
                 default ->
                         Optional.of(
                                 "cloud-init ignores it. Use 'key: value' lines, with a space after the colon");
             };
         } catch (YAMLException e) {
-            var where =
+            var location =
                     e instanceof MarkedYAMLException marked && marked.getProblemMark() != null
                             ? " on line " + (marked.getProblemMark().getLine() + 1)
                             : "";
             return Optional.of(
                     "invalid YAML, so cloud-init ignores it. Check its indentation and quotes"
-                            + where);
+                            + location);
         }
     }
 
-    private static Map<String, Node> keys(MappingNode mapping) {
-        var keys = new HashMap<String, Node>();
+    private static Map<String, Node> entriesOf(MappingNode mapping) {
+        var entries = new HashMap<String, Node>();
         for (var entry : mapping.getValue()) {
             if (entry.getKeyNode() instanceof ScalarNode key) {
-                keys.put(key.getValue(), entry.getValueNode());
+                entries.put(key.getValue(), entry.getValueNode());
             }
         }
-        return keys;
+        return entries;
     }
 
-    private static String scalar(Map<String, Node> keys, String key) {
-        return keys.get(key) instanceof ScalarNode value ? value.getValue() : "";
+    private static String scalar(Map<String, Node> entries, String key) {
+        return entries.get(key) instanceof ScalarNode value ? value.getValue() : "";
     }
 }

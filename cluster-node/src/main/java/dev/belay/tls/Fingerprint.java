@@ -12,17 +12,17 @@ import java.util.regex.Pattern;
  * Tells a certificate from all others, and is short enough for people to compare. Nobody can make
  * another certificate with the same one.
  *
- * @param letters of SHA-256, its first half
+ * @param value of SHA-256, its first half
  */
-public record Fingerprint(String letters) {
-    private static final int BYTES = 16;
-    private static final Pattern FOUR = Pattern.compile("(....)(?!$)");
+public record Fingerprint(String value) {
+    private static final int HASH_BYTES = 16;
+    private static final Pattern GROUP_OF_FOUR = Pattern.compile("(....)(?!$)");
 
     public static Fingerprint of(Certificate certificate) {
         try {
-            var hash = Sha256.digest().digest(certificate.getEncoded());
+            var hash = Sha256.newDigest().digest(certificate.getEncoded());
             return new Fingerprint(
-                    new BigInteger(1, Arrays.copyOf(hash, BYTES)).toString(Character.MAX_RADIX));
+                    new BigInteger(1, Arrays.copyOf(hash, HASH_BYTES)).toString(Character.MAX_RADIX));
         } catch (CertificateEncodingException e) {
             throw new IllegalStateException(
                     "Cannot compute the certificate's SHA-256 fingerprint", e);
@@ -30,17 +30,17 @@ public record Fingerprint(String letters) {
     }
 
     /** Reads it however somebody has typed it. */
-    public static Fingerprint typed(String text) {
+    public static Fingerprint parse(String text) {
         return new Fingerprint(text.replace("-", "").strip().toLowerCase(Locale.ROOT));
     }
 
     @Override
     public String toString() {
-        return inGroups(letters);
+        return hyphenate(value);
     }
 
     /** Groups of four are easier to compare and to type. */
-    public static String inGroups(String word) {
-        return FOUR.matcher(word).replaceAll("$1-");
+    public static String hyphenate(String text) {
+        return GROUP_OF_FOUR.matcher(text).replaceAll("$1-");
     }
 }

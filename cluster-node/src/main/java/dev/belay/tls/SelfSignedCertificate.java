@@ -1,7 +1,7 @@
 package dev.belay.tls;
 
-import dev.belay.decision.status.Expiry;
-import dev.belay.input.Addresses;
+import dev.belay.decision.status.ValidityPeriod;
+import dev.belay.input.NicAddresses;
 import dev.belay.os.DurableFile;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -48,60 +48,60 @@ import org.bouncycastle.asn1.x9.X9ObjectIdentifiers;
  * so people compare its fingerprint once.
  */
 public final class SelfSignedCertificate {
-    private static final String FILE = "endpoint.p12";
+    private static final String KEY_STORE_FILE = "endpoint.p12";
 
     /** The certificate without its key, for programs on other machines. */
-    private static final String FOR_OTHERS = "endpoint.pem";
+    private static final String PEM_FILE = "endpoint.pem";
 
-    private static final String ENTRY = "endpoint";
-    private static final Duration LASTS = Duration.ofDays(3650);
+    private static final String ALIAS = "endpoint";
+    private static final Duration VALIDITY = Duration.ofDays(3650);
 
     /** The clock of a new server may be behind, and those of its people, too. */
-    private static final Duration BEFORE = Duration.ofDays(30);
+    private static final Duration BACKDATING = Duration.ofDays(30);
 
     /** Long before it ends there is a new one, as a node may run for a year. */
-    private static final Duration RENEWED = Duration.ofDays(400);
+    private static final Duration RENEWAL_MARGIN = Duration.ofDays(400);
 
     private static final int SERIAL_BITS = 120;
 
     private final KeyStore store;
     private final Fingerprint fingerprint;
-    private final Expiry validity;
+    private final ValidityPeriod validity;
 
     private SelfSignedCertificate(KeyStore store) throws GeneralSecurityException {
         this.store = store;
-        this.validity = ServerCertificate.validity(store.getCertificate(ENTRY));
-        this.fingerprint = Fingerprint.of(store.getCertificate(ENTRY));
+        this.validity = ServerCertificate.validity(store.getCertificate(ALIAS));
+        this.fingerprint = Fingerprint.of(store.getCertificate(ALIAS));
     }
 
     /**
-     * Reads the certificate in {@code folder}, and makes one if there is none.
+     * Reads the certificate in {@code directory}, and makes one if there is none.
      *
-     * @param name the node's
+     * @param nodeName the node's
      * @param address the one by which others reach it
      */
-    public static SelfSignedCertificate in(Path folder, String name, String address, Instant now)
+    public static SelfSignedCertificate loadOrCreate(Path directory, String nodeName, String address, Instant now)
             throws IOException {
-        var file = folder.resolve(FILE);
+        var file = directory.resolve(KEY_STORE_FILE);
         try {
-            var kept = read(file);
-            if (kept.isPresent() && isGood(kept.get(), now)) {
-                return new SelfSignedCertificate(kept.get());
+            var existingStore = read(file);
+            if (existingStore.isPresent() && isValidBeyondRenewalMargin(existingStore.get(), now)) {
+                return new SelfSignedCertificate(existingStore.get());
             }
-            var made = make(name, address, now);
+            var newStore = createKeyStore(nodeName, address, now);
             var bytes = new ByteArrayOutputStream();
-            made.store(bytes, new char[0]);
+            newStore.store(bytes, new char[0]);
             DurableFile.writeSecret(file, bytes.toByteArray());
-            Files.writeString(folder.resolve(FOR_OTHERS), pem(made));
-            return new SelfSignedCertificate(made);
+            Files.writeString(directory.resolve(PEM_FILE), toPem(newStore));
+            return new SelfSignedCertificate(newStore);
         } catch (GeneralSecurityException e) {
             throw new IOException("Cannot create a certificate in " + file, e);
         }
     }
 
-    private static boolean isGood(KeyStore store, Instant now) throws GeneralSecurityException {
-        return store.getCertificate(ENTRY) instanceof X509Certificate certificate
-                && certificate.getNotAfter().toInstant().isAfter(now.plus(RENEWED));
+    private static boolean isValidBeyondRenewalMargin(KeyStore store, Instant now) throws GeneralSecurityException {
+        return store.getCertificate(ALIAS) instanceof X509Certificate certificate
+                && certificate.getNotAfter().toInstant().isAfter(now.plus(RENEWAL_MARGIN));
     }
 
     /** Empty: there is none, or a damaged one. */
@@ -115,51 +115,51 @@ public final class SelfSignedCertificate {
         }
     }
 
-    private static String pem(KeyStore store) throws GeneralSecurityException {
+    private static String toPem(KeyStore store) throws GeneralSecurityException {
         return "-----BEGIN CERTIFICATE-----\n%s\n-----END CERTIFICATE-----\n"
                 .formatted(
                         Base64.getMimeEncoder(64, new byte[] {'\n'})
-                                .encodeToString(store.getCertificate(ENTRY).getEncoded()));
+                                .encodeToString(store.getCertificate(ALIAS).getEncoded()));
     }
 
-    private static KeyStore make(String name, String address, Instant now)
+    private static KeyStore createKeyStore(String nodeName, String address, Instant now)
             throws GeneralSecurityException, IOException {
         var generator = KeyPairGenerator.getInstance("EC");
         generator.initialize(new ECGenParameterSpec("secp256r1"));
-        var keys = generator.generateKeyPair();
+        var keyPair = generator.generateKeyPair();
         var store = KeyStore.getInstance("PKCS12");
         store.load(null, null);
         store.setKeyEntry(
-                ENTRY,
-                keys.getPrivate(),
+                ALIAS,
+                keyPair.getPrivate(),
                 new char[0],
-                new X509Certificate[] {certificate(keys, name, address, now)});
+                new X509Certificate[] {createCertificate(keyPair, nodeName, address, now)});
         return store;
     }
 
-    private static X509Certificate certificate(
-            KeyPair keys, String name, String address, Instant now)
+    private static X509Certificate createCertificate(
+            KeyPair keyPair, String nodeName, String address, Instant now)
             throws GeneralSecurityException, IOException {
         var algorithm = new AlgorithmIdentifier(X9ObjectIdentifiers.ecdsa_with_SHA256);
-        var subject = named("Belay on " + name);
-        var content = new V3TBSCertificateGenerator();
-        content.setSerialNumber(new ASN1Integer(new BigInteger(SERIAL_BITS, new SecureRandom())));
-        content.setIssuer(subject);
-        content.setSubject(subject);
-        content.setStartDate(new Time(Date.from(now.minus(BEFORE))));
-        content.setEndDate(new Time(Date.from(now.plus(LASTS))));
-        content.setSignature(algorithm);
-        content.setSubjectPublicKeyInfo(
-                SubjectPublicKeyInfo.getInstance(keys.getPublic().getEncoded()));
+        var subject = commonName("Belay on " + nodeName);
+        var tbsGenerator = new V3TBSCertificateGenerator();
+        tbsGenerator.setSerialNumber(new ASN1Integer(new BigInteger(SERIAL_BITS, new SecureRandom())));
+        tbsGenerator.setIssuer(subject);
+        tbsGenerator.setSubject(subject);
+        tbsGenerator.setStartDate(new Time(Date.from(now.minus(BACKDATING))));
+        tbsGenerator.setEndDate(new Time(Date.from(now.plus(VALIDITY))));
+        tbsGenerator.setSignature(algorithm);
+        tbsGenerator.setSubjectPublicKeyInfo(
+                SubjectPublicKeyInfo.getInstance(keyPair.getPublic().getEncoded()));
         var extensions = new ExtensionsGenerator();
         extensions.addExtension(
                 Extension.subjectAlternativeName,
                 false,
                 new GeneralNames(
                         new GeneralName[] {
-                            new GeneralName(GeneralName.dNSName, name),
+                            new GeneralName(GeneralName.dNSName, nodeName),
                             new GeneralName(
-                                    Addresses.isIp(address)
+                                    NicAddresses.isIpAddress(address)
                                             ? GeneralName.iPAddress
                                             : GeneralName.dNSName,
                                     address)
@@ -168,23 +168,23 @@ public final class SelfSignedCertificate {
                 Extension.extendedKeyUsage,
                 false,
                 new ExtendedKeyUsage(KeyPurposeId.id_kp_serverAuth));
-        content.setExtensions(extensions.generate());
-        var signed = content.generateTBSCertificate();
+        tbsGenerator.setExtensions(extensions.generate());
+        var tbsCertificate = tbsGenerator.generateTBSCertificate();
 
         var signature = Signature.getInstance("SHA256withECDSA");
-        signature.initSign(keys.getPrivate());
-        signature.update(signed.getEncoded("DER"));
-        var parts = new ASN1EncodableVector();
-        parts.add(signed);
-        parts.add(algorithm);
-        parts.add(new DERBitString(signature.sign()));
+        signature.initSign(keyPair.getPrivate());
+        signature.update(tbsCertificate.getEncoded("DER"));
+        var fields = new ASN1EncodableVector();
+        fields.add(tbsCertificate);
+        fields.add(algorithm);
+        fields.add(new DERBitString(signature.sign()));
         return (X509Certificate)
                 CertificateFactory.getInstance("X.509")
                         .generateCertificate(
-                                new ByteArrayInputStream(new DERSequence(parts).getEncoded("DER")));
+                                new ByteArrayInputStream(new DERSequence(fields).getEncoded("DER")));
     }
 
-    private static X500Name named(String text) {
+    private static X500Name commonName(String text) {
         return new X500NameBuilder().addRDN(BCStyle.CN, text).build();
     }
 
@@ -192,16 +192,16 @@ public final class SelfSignedCertificate {
         return fingerprint;
     }
 
-    public SSLContext tls() {
+    public SSLContext sslContext() {
         try {
-            return ServerCertificate.context(store);
+            return ServerCertificate.createContext(store);
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException(
                     "Cannot set up TLS with the self-signed certificate", e);
         }
     }
 
-    public Expiry validity() {
+    public ValidityPeriod validity() {
         return validity;
     }
 }

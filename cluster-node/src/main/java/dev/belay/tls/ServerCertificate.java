@@ -1,6 +1,6 @@
 package dev.belay.tls;
 
-import dev.belay.decision.status.Expiry;
+import dev.belay.decision.status.ValidityPeriod;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -27,27 +27,27 @@ public final class ServerCertificate {
     private ServerCertificate() {}
 
     /**
-     * @param certificate the server's first, then those that lead to its CA
+     * @param certificateFile the server's first, then those that lead to its CA
      * @throws IllegalArgumentException they are no such files, or do not belong together
      */
-    public static SSLContext read(Path certificate, Path key) throws IOException {
-        var chain = chain(certificate);
-        var certified = chain[0].getPublicKey();
-        var secret = key(key, certified.getAlgorithm());
+    public static SSLContext read(Path certificateFile, Path keyFile) throws IOException {
+        var chain = readChain(certificateFile);
+        var publicKey = chain[0].getPublicKey();
+        var privateKey = readPrivateKey(keyFile, publicKey.getAlgorithm());
         try {
-            if (!belongs(secret, certified)) {
+            if (!isMatchingPair(privateKey, publicKey)) {
                 throw new IllegalArgumentException(
                         "the first certificate in %s does not match the key in %s"
-                                .formatted(certificate, key));
+                                .formatted(certificateFile, keyFile));
             }
             var store = KeyStore.getInstance("PKCS12");
             store.load(null, null);
-            store.setKeyEntry("endpoint", secret, new char[0], chain);
-            return context(store);
+            store.setKeyEntry("endpoint", privateKey, new char[0], chain);
+            return createContext(store);
         } catch (GeneralSecurityException e) {
             throw new IllegalArgumentException(
                     "cannot load the certificate %s with the key %s: %s"
-                            .formatted(certificate, key, e.getMessage()),
+                            .formatted(certificateFile, keyFile, e.getMessage()),
                     e);
         }
     }
@@ -55,35 +55,35 @@ public final class ServerCertificate {
     /**
      * @param store has no password
      */
-    static SSLContext context(KeyStore store) throws GeneralSecurityException {
-        var keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-        keys.init(store, new char[0]);
+    static SSLContext createContext(KeyStore store) throws GeneralSecurityException {
+        var keyManagers = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+        keyManagers.init(store, new char[0]);
         var context = SSLContext.getInstance("TLS");
-        context.init(keys.getKeyManagers(), null, null);
+        context.init(keyManagers.getKeyManagers(), null, null);
         return context;
     }
 
     /**
      * Returns the validity period of the first certificate in a file; empty if it cannot be read.
      */
-    public static Optional<Expiry> validity(Path file) {
+    public static Optional<ValidityPeriod> validity(Path file) {
         try {
-            return Optional.of(validity(chain(file)[0]));
+            return Optional.of(validity(readChain(file)[0]));
         } catch (IOException | IllegalArgumentException _) {
             return Optional.empty();
         }
     }
 
-    static Expiry validity(Certificate certificate) {
+    static ValidityPeriod validity(Certificate certificate) {
         var x509 = (X509Certificate) certificate;
-        return new Expiry(x509.getNotBefore().toInstant(), x509.getNotAfter().toInstant());
+        return new ValidityPeriod(x509.getNotBefore().toInstant(), x509.getNotAfter().toInstant());
     }
 
-    private static Certificate[] chain(Path file) throws IOException {
+    private static Certificate[] readChain(Path file) throws IOException {
         try (var in = Files.newInputStream(file)) {
-            var found = CertificateFactory.getInstance("X.509").generateCertificates(in);
-            if (!found.isEmpty()) {
-                return found.toArray(Certificate[]::new);
+            var certificates = CertificateFactory.getInstance("X.509").generateCertificates(in);
+            if (!certificates.isEmpty()) {
+                return certificates.toArray(Certificate[]::new);
             }
         } catch (GeneralSecurityException _) {
             // The exception below tells it.
@@ -91,7 +91,7 @@ public final class ServerCertificate {
         throw new IllegalArgumentException("no PEM certificate found in %s".formatted(file));
     }
 
-    private static PrivateKey key(Path file, String algorithm) throws IOException {
+    private static PrivateKey readPrivateKey(Path file, String algorithm) throws IOException {
         var text = new String(Files.readAllBytes(file), StandardCharsets.ISO_8859_1);
         try {
             var pem = PEMDecoder.decode(text);
@@ -112,21 +112,21 @@ public final class ServerCertificate {
      * Whether key and certificate belong together. If they did not, no connection would ever come
      * about, and nobody be told why.
      */
-    private static boolean belongs(PrivateKey key, PublicKey certified)
+    private static boolean isMatchingPair(PrivateKey privateKey, PublicKey publicKey)
             throws GeneralSecurityException {
         var signature =
                 Signature.getInstance(
-                        switch (certified.getAlgorithm()) {
+                        switch (publicKey.getAlgorithm()) {
                             case "RSA" -> "SHA256withRSA";
                             case "EC" -> "SHA256withECDSA";
                             case String other -> other;
                         });
-        var text = new byte[] {1};
-        signature.initSign(key);
-        signature.update(text);
-        var signed = signature.sign();
-        signature.initVerify(certified);
-        signature.update(text);
-        return signature.verify(signed);
+        var data = new byte[] {1};
+        signature.initSign(privateKey);
+        signature.update(data);
+        var signatureBytes = signature.sign();
+        signature.initVerify(publicKey);
+        signature.update(data);
+        return signature.verify(signatureBytes);
     }
 }

@@ -8,9 +8,9 @@ public interface SystemTools {
     /**
      * What a program said, and whether it did what it should.
      *
-     * @param text standard output and error together
+     * @param output standard output and error together
      */
-    record Printed(boolean ok, String text) {}
+    record Result(boolean ok, String output) {}
 
-    Printed run(String input, List<String> command);
+    Result run(String input, List<String> command);
 }

@@ -1,7 +1,7 @@
 package dev.belay.tunnel;
 
-import dev.belay.decision.encryption.Encryption;
-import dev.belay.decision.encryption.Encryption.NodeKey;
+import dev.belay.decision.encryption.EncryptionState;
+import dev.belay.decision.encryption.EncryptionState.NodeKey;
 import dev.belay.model.ServerName;
 import dev.belay.os.TimeMark;
 import java.io.IOException;
@@ -29,84 +29,84 @@ public final class Tunnel {
      * Who was not heard in so many looks is forgotten. That is longer than any VM waits: a machine
      * that only stood still goes on with the keys that it has.
      */
-    private static final int LOOKS_BETWEEN = 5;
+    private static final int POLLS_PER_PEER_CHECK = 5;
 
     /**
      * For so many seconds the others may read in the journal which key this node will have. Who
      * does not get there hears it again once it has read that.
      */
-    private static final int LOOKS_BEFORE_CHANGE = 10;
+    private static final int POLLS_BEFORE_KEY_ROTATION = 10;
 
     /** When nobody has answered by then, a firewall may be in the way. */
-    private static final int LOOKS_UNTIL_MET = 3 * LOOKS_BETWEEN;
+    private static final int POLLS_BEFORE_HANDSHAKE_ERROR = 3 * POLLS_PER_PEER_CHECK;
 
     /** The first probes may arrive while the peer is still setting up its tunnel. */
     private static final int PROBES_BEFORE_ERROR = 5;
 
-    private static final Duration OFTEN = Duration.ofMillis(900);
-    private static final long SHORTLY_MILLIS = 30;
+    private static final Duration ROTATION_WATCH_DURATION = Duration.ofMillis(900);
+    private static final long ROTATION_POLL_MILLIS = 30;
 
     /**
      * Where the tunnel leads, and by what.
      *
-     * @param folder of this node's key and its peers
+     * @param directory of this node's key and its peers
      * @param address this node's own, which may have to be looked up
      * @param port UDP, of all nodes
-     * @param lifeline the port on which each node listens for TCP
+     * @param livenessPort the port on which each node listens for TCP
      * @param joinPort that at which machines join: they have no tunnel yet
-     * @param program does WireGuard's work where the kernel has none
+     * @param userspaceProgram does WireGuard's work where the kernel has none
      */
-    public record Site(
-            Path folder,
+    public record Settings(
+            Path directory,
             Supplier<String> address,
             int port,
-            int lifeline,
+            int livenessPort,
             int joinPort,
-            String program) {
-        Path key() {
-            return folder.resolve("key");
+            String userspaceProgram) {
+        Path keyFile() {
+            return directory.resolve("key");
         }
 
         /** While the others do not know the next key yet. */
-        Path nextKey() {
-            return folder.resolve("key.next");
+        Path nextKeyFile() {
+            return directory.resolve("key.next");
         }
 
-        Path peers() {
-            return folder.resolve("peers");
+        Path peersFile() {
+            return directory.resolve("peers");
         }
     }
 
-    private final Site site;
+    private final Settings settings;
     private final SystemTools tools;
     private final TunnelDevice device;
     private final TunnelFirewall firewall;
     private TunnelPlan plan = TunnelPlan.NONE;
     private Optional<TunnelKey> key = Optional.empty();
     private Optional<TunnelKey> nextKey = Optional.empty();
-    private int looksWithNextKey;
+    private int pollsWithNextKey;
 
     /** Whether this process has given the kernel what is planned. */
-    private boolean isMade;
+    private boolean isPlanApplied;
 
     /** To whom packets take another way than the tunnel, as the log says already. */
-    private String strays = "";
+    private String reportedMisroutedPeers = "";
 
-    private boolean hasFailed;
-    private int looks;
-    private final Map<String, Long> heard = new HashMap<>();
+    private boolean lastApplyFailed;
+    private int pollCount;
+    private final Map<String, Long> receivedBytesByKey = new HashMap<>();
 
     /** Consecutive failed connections through the tunnel, by node name. */
     private final Map<String, Integer> failedProbes = new HashMap<>();
 
-    private String half = "";
+    private String cachedPublicKey = "";
 
-    public Tunnel(Site site, SystemTools tools, TunnelFirewall firewall) {
-        this.site = site;
+    public Tunnel(Settings settings, SystemTools tools, TunnelFirewall firewall) {
+        this.settings = settings;
         this.tools = tools;
         this.device =
                 new TunnelDevice(
-                        tools, site.port(), site.joinPort(), site.program(), site.address());
+                        tools, settings.port(), settings.joinPort(), settings.userspaceProgram(), settings.address());
         this.firewall = firewall;
     }
 
@@ -114,7 +114,7 @@ public final class Tunnel {
      * Takes away what a node that was on this machine before has left in the kernel: nobody hears
      * it by that any more.
      */
-    public static void clear(SystemTools tools) {
+    public static void removeFromKernel(SystemTools tools) {
         TunnelDevice.remove(tools);
         TunnelFirewall.remove(tools);
     }
@@ -122,7 +122,7 @@ public final class Tunnel {
     /** Makes this node's key at its first start, and the tunnel if there is a plan for one. */
     public synchronized void start() {
         try {
-            plan = TunnelPlan.read(site.peers());
+            plan = TunnelPlan.read(settings.peersFile());
         } catch (IOException e) {
             LOG.error(
                     "cannot read the tunnel peer list, so this node's ports are closed: {}. If cluster traffic is not encrypted, delete that file; otherwise see the section on keys in security.md",
@@ -130,114 +130,114 @@ public final class Tunnel {
             plan = TunnelPlan.UNKNOWN;
         }
         try {
-            key = Optional.of(TunnelKey.of(site.key()));
-            nextKey = begunBefore();
+            key = Optional.of(TunnelKey.loadOrCreate(settings.keyFile()));
+            nextKey = loadNextKey();
         } catch (IOException e) {
             LOG.error("tunnel unavailable: {}", e.getMessage());
         }
         if (key.isEmpty() || plan.equals(TunnelPlan.UNKNOWN)) {
             // A tunnel that the kernel still has lets this node read in the journal what it lacks.
-            keepPorts();
+            updateFirewall();
             return;
         }
         if (plan.peers().isEmpty()) {
             TunnelDevice.remove(tools);
         }
         // A process that starts anew finds it, and looks at it later: VMs wait for its lease.
-        if (!device.isThere()) {
-            look();
+        if (!device.exists()) {
+            reconcile();
         }
     }
 
     /** The next key, unless the power failed when it had just taken the old one's place. */
-    private Optional<TunnelKey> begunBefore() throws IOException {
-        if (!Files.exists(site.nextKey())) {
+    private Optional<TunnelKey> loadNextKey() throws IOException {
+        if (!Files.exists(settings.nextKeyFile())) {
             return Optional.empty();
         }
-        var begun = TunnelKey.of(site.nextKey());
-        if (key.map(TunnelKey::inPublic).equals(Optional.of(begun.inPublic()))) {
-            Files.delete(site.nextKey());
+        var pendingKey = TunnelKey.loadOrCreate(settings.nextKeyFile());
+        if (key.map(TunnelKey::publicKey).equals(Optional.of(pendingKey.publicKey()))) {
+            Files.delete(settings.nextKeyFile());
             return Optional.empty();
         }
-        return Optional.of(begun);
+        return Optional.of(pendingKey);
     }
 
     /** Makes what the plan has, and mends it; to be called each second. */
-    public synchronized void look() {
+    public synchronized void reconcile() {
         if (key.isEmpty()) {
             return;
         }
-        keepPorts();
+        updateFirewall();
         if (plan.peers().isEmpty()) {
             return;
         }
-        if (!isMade || !device.strays(plan.peers()).isEmpty()) {
-            mend();
+        if (!isPlanApplied || !device.misroutedPeers(plan.peers()).isEmpty()) {
+            repair();
         } else if (device.hasStaleMtu()) {
             LOG.info("cluster network MTU changed; adjusting the tunnel");
-            make();
+            applyPlan();
         } else {
-            strays = "";
-            if (++looks % LOOKS_BETWEEN == 0) {
-                meetTheSilentAnew();
+            reportedMisroutedPeers = "";
+            if (++pollCount % POLLS_PER_PEER_CHECK == 0) {
+                resetSilentPeers();
             }
         }
     }
 
-    private void keepPorts() {
-        if (plan.closed() && !plan.isOfAFounder()) {
-            firewall.close();
+    private void updateFirewall() {
+        if (plan.portsClosed() && !plan.isBootstrap()) {
+            firewall.closePorts();
         } else {
-            firewall.open();
+            firewall.openPorts();
         }
     }
 
-    private void mend() {
-        if (isMade && strays.isEmpty()) {
+    private void repair() {
+        if (isPlanApplied && reportedMisroutedPeers.isEmpty()) {
             LOG.warn("tunnel device, route or rule is missing from the kernel; restoring it");
         }
-        make();
-        var now = isMade ? names(device.strays(plan.peers())) : "";
-        if (!now.isEmpty() && !now.equals(strays)) {
+        applyPlan();
+        var misroutedPeers = isPlanApplied ? names(device.misroutedPeers(plan.peers())) : "";
+        if (!misroutedPeers.isEmpty() && !misroutedPeers.equals(reportedMisroutedPeers)) {
             LOG.error(
                     "traffic to {} bypasses the tunnel because another routing rule takes precedence over Belay's. Give that rule a priority number above {} (see: ip rule)",
-                    now,
-                    TunnelDevice.BY_TABLE);
+                    misroutedPeers,
+                    TunnelDevice.PEER_RULE_PRIORITY);
         }
-        strays = now;
+        reportedMisroutedPeers = misroutedPeers;
     }
 
     /**
      * Looks, and goes on looking for most of a second while others are about to take another key:
      * until this node notices that, it does not hear them.
      */
-    public synchronized void watch() throws InterruptedException {
-        look();
-        var end = TimeMark.after(OFTEN);
-        while (isMade
-                && plan.peers().stream().anyMatch(peer -> peer.next().isPresent())
-                && !end.hasPassed()) {
-            var contacts = TunnelDevice.contacts(tools);
-            var heardBy =
+    public synchronized void poll() throws InterruptedException {
+        reconcile();
+        var deadline = TimeMark.after(ROTATION_WATCH_DURATION);
+        while (isPlanApplied
+                && plan.peers().stream().anyMatch(peer -> peer.nextKey().isPresent())
+                && !deadline.hasPassed()) {
+            var statuses = TunnelDevice.peerStatuses(tools);
+            var rotatedKeys =
                     plan.peers().stream()
-                            .flatMap(peer -> peer.next().stream())
-                            .filter(next ->
-                                    Optional.ofNullable(contacts.get(next))
-                                            .filter(TunnelDevice.Contact::hasKey)
+                            .flatMap(peer -> peer.nextKey().stream())
+                            .filter(peerKey ->
+                                    Optional.ofNullable(statuses.get(peerKey))
+                                            .filter(TunnelDevice.PeerStatus::hasHandshake)
                                             .isPresent())
                             .toList();
-            if (!heardBy.isEmpty() && isKept(plan.renewed(heardBy))) {
-                make();
+            if (!rotatedKeys.isEmpty() && trySavePlan(plan.withRotatedKeys(rotatedKeys))) {
+                applyPlan();
             }
-            wait(SHORTLY_MILLIS);
+            wait(ROTATION_POLL_MILLIS);
         }
     }
 
     /** Whether it is on the disk, and the plan from now on. */
-    private boolean isKept(TunnelPlan next) {
+    private boolean trySavePlan(TunnelPlan newPlan) {
         try {
-            next.write(site.peers());
-            plan = next;
+            newPlan.write(settings.peersFile());
+            plan = newPlan;
             return true;
         } catch (IOException e) {
             LOG.warn("tunnel unchanged, cannot save the peer list: {}", e.getMessage());
@@ -245,23 +245,23 @@ public final class Tunnel {
         }
     }
 
-    private void make() {
+    private void applyPlan() {
         try {
-            device.make(key.orElseThrow(), plan.peers());
-            if (!isMade) {
+            device.configure(key.orElseThrow(), plan.peers());
+            if (!isPlanApplied) {
                 LOG.info("tunnel to {} is set up", names(plan.peers()));
             }
-            isMade = true;
-            hasFailed = false;
+            isPlanApplied = true;
+            lastApplyFailed = false;
         } catch (IOException e) {
-            if (!hasFailed) {
+            if (!lastApplyFailed) {
                 LOG.error(
                         "cannot set up the tunnel to {}, retrying every second: {}",
                         names(plan.peers()),
                         e.getMessage());
             }
-            isMade = false;
-            hasFailed = true;
+            isPlanApplied = false;
+            lastApplyFailed = true;
         }
     }
 
@@ -270,41 +270,41 @@ public final class Tunnel {
     }
 
     /** A machine that boots with its clock behind would be refused for as long as it is. */
-    private void meetTheSilentAnew() {
-        var contacts = TunnelDevice.contacts(tools);
-        if (looks == LOOKS_UNTIL_MET && !isMet(contacts)) {
+    private void resetSilentPeers() {
+        var statuses = TunnelDevice.peerStatuses(tools);
+        if (pollCount == POLLS_BEFORE_HANDSHAKE_ERROR && !hasAnyHandshake(statuses)) {
             LOG.error(
                     "no other node is responding through the tunnel. If any is up, allow UDP port {} between all nodes",
-                    site.port());
+                    settings.port());
         }
         for (var peer : plan.peers()) {
-            var contact = Optional.ofNullable(contacts.get(peer.key()));
-            if (contact.isPresent()) {
-                long now = contact.get().heard();
-                var before = heard.put(peer.key(), now);
-                if (before != null && before == now) {
-                    device.meetAnew(peer);
-                    heard.put(peer.key(), 0L);
+            var status = Optional.ofNullable(statuses.get(peer.key()));
+            if (status.isPresent()) {
+                long receivedBytes = status.get().receivedBytes();
+                var previousBytes = receivedBytesByKey.put(peer.key(), receivedBytes);
+                if (previousBytes != null && previousBytes == receivedBytes) {
+                    device.resetPeer(peer);
+                    receivedBytesByKey.put(peer.key(), 0L);
                 }
             }
         }
     }
 
-    private static boolean isMet(Map<String, TunnelDevice.Contact> contacts) {
-        return contacts.values().stream().anyMatch(TunnelDevice.Contact::hasKey);
+    private static boolean hasAnyHandshake(Map<String, TunnelDevice.PeerStatus> statuses) {
+        return statuses.values().stream().anyMatch(TunnelDevice.PeerStatus::hasHandshake);
     }
 
     /**
      * What a firewall may have done if the node on this machine hears nobody, with the remedy;
      * empty: it has no tunnel.
      */
-    public static Optional<String> suspicion(SystemTools tools, int port) {
-        var contacts = TunnelDevice.contacts(tools);
-        if (contacts.isEmpty()) {
+    public static Optional<String> firewallHint(SystemTools tools, int port) {
+        var statuses = TunnelDevice.peerStatuses(tools);
+        if (statuses.isEmpty()) {
             return Optional.empty();
         }
         return Optional.of(
-                isMet(contacts)
+                hasAnyHandshake(statuses)
                         ? "Other nodes are responding through the encrypted tunnel. If the firewall has per-interface rules, allow all incoming traffic on "
                                 + TunnelDevice.NAME
                         : "No other node is responding through the encrypted tunnel. Allow UDP port %d between all nodes"
@@ -313,77 +313,77 @@ public final class Tunnel {
 
     // --- What the journal says ------------------------------------------------------------------
 
-    /** The names of peers that are no nodes any more, see {@link TunnelPlan#removed}. */
-    public synchronized Set<ServerName> removed(Encryption journal, Collection<ServerName> nodes) {
-        return plan.removed(journal, nodes);
+    /** The names of peers that are no nodes any more, see {@link TunnelPlan#removedPeers}. */
+    public synchronized Set<ServerName> removedPeers(EncryptionState clusterState, Collection<ServerName> nodes) {
+        return plan.removedPeers(clusterState, nodes);
     }
 
     /**
      * Goes one step on the way that the journal wants, if there is one.
      *
      * @param self this node
-     * @param others the nodes that it shall hear
-     * @param allRead whether all nodes are up, and so read the journal
+     * @param otherNodes the nodes that it shall hear
+     * @param allNodesUp whether all nodes are up, and so read the journal
      */
-    public synchronized void follow(
-            ServerName self, Encryption journal, Collection<ServerName> others, boolean allRead) {
+    public synchronized void advance(
+            ServerName self, EncryptionState clusterState, Collection<ServerName> otherNodes, boolean allNodesUp) {
         if (key.isEmpty()) {
             return;
         }
         // What it tells after this is so.
-        keepPorts();
+        updateFirewall();
         // An older state is what this process has read so far.
-        if (journal.changes() < plan.changes()) {
+        if (clusterState.version() < plan.version()) {
             return;
         }
-        renew(self, journal, allRead);
-        boolean waits = journal.wanted() && plan.peers().stream().anyMatch(peer -> !peer.speaks());
-        var next = plan.following(journal, others, waits && isMade ? answered() : List.of());
-        if (next.equals(plan)) {
+        rotateKeyIfRequested(self, clusterState, allNodesUp);
+        boolean hasPlaintextPeers = clusterState.enabled() && plan.peers().stream().anyMatch(peer -> !peer.sendEncrypted());
+        var newPlan = plan.advance(clusterState, otherNodes, hasPlaintextPeers && isPlanApplied ? reachablePeerKeys() : List.of());
+        if (newPlan.equals(plan)) {
             return;
         }
-        var before = plan;
-        if (!isKept(next)) {
+        var oldPlan = plan;
+        if (!trySavePlan(newPlan)) {
             return;
         }
-        if (!next.closed()) {
+        if (!newPlan.portsClosed()) {
             // Before the others may speak readably.
-            keepPorts();
+            updateFirewall();
         }
-        if (next.peers().isEmpty() && !before.peers().isEmpty()) {
+        if (newPlan.peers().isEmpty() && !oldPlan.peers().isEmpty()) {
             TunnelDevice.remove(tools);
-            isMade = false;
+            isPlanApplied = false;
             LOG.info("tunnel removed");
-        } else if (!next.peers().equals(before.peers())) {
-            make();
+        } else if (!newPlan.peers().equals(oldPlan.peers())) {
+            applyPlan();
         }
-        look();
+        reconcile();
     }
 
     /**
      * Takes another key, if the journal wants that: as soon as the others know it. Who is off for a
      * moment has to read it, too, and if this node leads the journal, nobody else could tell.
      */
-    private void renew(ServerName self, Encryption journal, boolean allRead) {
+    private void rotateKeyIfRequested(ServerName self, EncryptionState clusterState, boolean allNodesUp) {
         try {
-            if (nextKey.isEmpty() && journal.renewals().contains(self)) {
-                nextKey = Optional.of(TunnelKey.of(site.nextKey()));
+            if (nextKey.isEmpty() && clusterState.pendingRenewals().contains(self)) {
+                nextKey = Optional.of(TunnelKey.loadOrCreate(settings.nextKeyFile()));
             }
-            boolean isTold =
+            boolean isPublished =
                     nextKey.isPresent()
-                            && journal.of(self)
-                                    .flatMap(NodeKey::next)
-                                    .equals(nextKey.map(TunnelKey::inPublic));
-            looksWithNextKey = isTold && allRead ? looksWithNextKey + 1 : 0;
-            if (looksWithNextKey > LOOKS_BEFORE_CHANGE) {
-                nextKey.orElseThrow().write(site.key());
-                Files.delete(site.nextKey());
+                            && clusterState.keyOf(self)
+                                    .flatMap(NodeKey::nextKey)
+                                    .equals(nextKey.map(TunnelKey::publicKey));
+            pollsWithNextKey = isPublished && allNodesUp ? pollsWithNextKey + 1 : 0;
+            if (pollsWithNextKey > POLLS_BEFORE_KEY_ROTATION) {
+                nextKey.orElseThrow().write(settings.keyFile());
+                Files.delete(settings.nextKeyFile());
                 key = nextKey;
                 nextKey = Optional.empty();
-                half = "";
+                cachedPublicKey = "";
                 LOG.info("tunnel key rotated");
-                if (isMade) {
-                    make();
+                if (isPlanApplied) {
+                    applyPlan();
                 }
             }
         } catch (IOException e) {
@@ -391,73 +391,73 @@ public final class Tunnel {
         }
     }
 
-    private List<String> answered() {
-        var contacts = TunnelDevice.contacts(tools);
-        var met =
+    private List<String> reachablePeerKeys() {
+        var statuses = TunnelDevice.peerStatuses(tools);
+        var connectedPeers =
                 plan.peers().stream()
-                        .filter(peer -> !peer.speaks())
+                        .filter(peer -> !peer.sendEncrypted())
                         .filter(peer ->
-                                Optional.ofNullable(contacts.get(peer.key()))
-                                        .filter(TunnelDevice.Contact::hasKey)
+                                Optional.ofNullable(statuses.get(peer.key()))
+                                        .filter(TunnelDevice.PeerStatus::hasHandshake)
                                         .isPresent())
                         .toList();
         // A trial that goes by the wire succeeds, too.
-        var astray = met.isEmpty() ? met : device.strays(met);
-        return met.stream()
-                .filter(peer -> !astray.contains(peer))
-                .filter(this::isLetThrough)
+        var misroutedPeers = connectedPeers.isEmpty() ? connectedPeers : device.misroutedPeers(connectedPeers);
+        return connectedPeers.stream()
+                .filter(peer -> !misroutedPeers.contains(peer))
+                .filter(this::probe)
                 .map(TunnelPeer::key)
                 .toList();
     }
 
-    private boolean isLetThrough(TunnelPeer peer) {
-        boolean isSo = device.isLetThroughTo(peer, site.lifeline());
-        if (isSo) {
+    private boolean probe(TunnelPeer peer) {
+        boolean isReachable = device.probe(peer, settings.livenessPort());
+        if (isReachable) {
             failedProbes.remove(peer.name());
         } else if (failedProbes.merge(peer.name(), 1, Integer::sum) == PROBES_BEFORE_ERROR) {
             LOG.error(
                     "{} drops packets that arrive through the tunnel, so traffic to it is not encrypted. Allow incoming traffic on belay0 on that node",
                     peer.name());
         }
-        return isSo;
+        return isReachable;
     }
 
     /** This node was removed from its cluster: nothing is left of its tunnel. */
-    public synchronized void end() {
+    public synchronized void tearDown() {
         key = Optional.empty();
-        isMade = false;
-        boolean _ = isKept(TunnelPlan.NONE);
-        clear(tools);
+        isPlanApplied = false;
+        boolean _ = trySavePlan(TunnelPlan.NONE);
+        removeFromKernel(tools);
     }
 
     /** Whether this is the first node of a cluster that shall be encrypted from the start. */
-    public synchronized boolean begins() {
-        return plan.changes() == 0 && plan.closed();
+    public synchronized boolean isFoundingEncryptedCluster() {
+        return plan.version() == 0 && plan.portsClosed();
     }
 
     /**
      * What this node tells of itself; empty: it has no key, as its disk is full, say.
      *
-     * @param others how many other nodes there are
-     * @param wanted whether the cluster is to speak encrypted
+     * @param otherNodeCount how many other nodes there are
+     * @param encryptionEnabled whether the cluster is to speak encrypted
      */
-    public synchronized Optional<NodeKey> told(ServerName self, int others, boolean wanted) {
-        boolean speaksToAll =
-                others == 0
-                        ? wanted
-                        : (isMade
-                                && plan.peers().size() == others
-                                && plan.peers().stream().allMatch(TunnelPeer::speaks));
-        if (half.isEmpty()) {
-            half = key.map(TunnelKey::inPublic).orElse("");
+    public synchronized Optional<NodeKey> nodeKey(ServerName self, int otherNodeCount, boolean encryptionEnabled) {
+        boolean encryptsToAll =
+                otherNodeCount == 0
+                        ? encryptionEnabled
+                        : (isPlanApplied
+                                && plan.peers().size() == otherNodeCount
+                                && plan.peers().stream().allMatch(TunnelPeer::sendEncrypted));
+        if (cachedPublicKey.isEmpty()) {
+            cachedPublicKey = key.map(TunnelKey::publicKey).orElse("");
         }
         return key.map(_ ->
                 new NodeKey(
                         self,
-                        site.address().get(),
-                        half,
-                        speaksToAll && plan.changes() > 0,
-                        firewall.isClosed(),
-                        nextKey.map(TunnelKey::inPublic)));
+                        settings.address().get(),
+                        cachedPublicKey,
+                        encryptsToAll && plan.version() > 0,
+                        firewall.arePortsClosed(),
+                        nextKey.map(TunnelKey::publicKey)));
     }
 }

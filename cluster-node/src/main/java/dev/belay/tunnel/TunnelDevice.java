@@ -28,124 +28,124 @@ final class TunnelDevice {
     static final String NAME = "belay0";
 
     private static final Logger LOG = LoggerFactory.getLogger(TunnelDevice.class);
-    private static final Path CARDS = Path.of("/sys/class/net");
-    private static final Path FILTERS = Path.of("/proc/sys/net/ipv4/conf");
+    private static final Path NICS_DIR = Path.of("/sys/class/net");
+    private static final Path IPV4_CONF_DIR = Path.of("/proc/sys/net/ipv4/conf");
 
     /** What encryption adds to a packet, at most. */
-    private static final int ADDED = 80;
+    private static final int MAX_OVERHEAD_BYTES = 80;
 
-    private static final int USUAL_MTU = 1500;
-    private static final int SMALLEST_MTU = 1280;
+    private static final int DEFAULT_MTU = 1500;
+    private static final int MIN_MTU = 1280;
 
     /** Seconds; so each side soon has a key, and knows when the other one is back. */
-    private static final int KEEPALIVE = 5;
+    private static final int KEEPALIVE_SECONDS = 5;
 
     /** Before the main table's rule, and before those that people usually make. */
-    private static final int TRIAL = 7352;
+    private static final int PROBE_RULE_AND_TABLE = 7352;
 
-    private static final int BY_WIRE = 7353;
-    private static final int BY_WIRE_RULES = 5;
+    private static final int BYPASS_RULE_PRIORITY = 7353;
+    private static final int BYPASS_RULE_COUNT = 5;
 
     /**
      * Container fencing bypasses the tunnel, which may end with the fenced container. Its messages
      * are signed.
      */
-    private static final int POWER_PORT = 7399;
+    private static final int CONTAINER_FENCING_PORT = 7399;
 
     /** The last one of Belay's rules. */
-    static final int BY_TABLE = 7354;
+    static final int PEER_RULE_PRIORITY = 7354;
 
-    private static final int TABLE = 7354;
-    private static final int TRIAL_MILLIS = 500;
+    private static final int PEER_TABLE = 7354;
+    private static final int PROBE_TIMEOUT_MILLIS = 500;
 
     private static final Pattern ROUTE =
             Pattern.compile("(?m)^(\\S+) (via \\S+ )?dev (\\S+) .*?src (\\S+)");
 
     /** Where packets from a certain address go. */
-    private static final Pattern WAY = Pattern.compile("(?m)^(\\S+) from \\S+ .*?\\bdev (\\S+)");
+    private static final Pattern ROUTE_FROM_SOURCE = Pattern.compile("(?m)^(\\S+) from \\S+ .*?\\bdev (\\S+)");
 
     /** systemd-networkd removes all rules and routes that are neither its own nor the kernel's. */
-    private static final String KEPT = "protocol kernel";
+    private static final String KERNEL_PROTOCOL = "protocol kernel";
 
-    private static final Pattern KNOWN = Pattern.compile("(?m)^(unreachable )?(\\d\\S+)");
+    private static final Pattern TABLE_ENTRY = Pattern.compile("(?m)^(unreachable )?(\\d\\S+)");
 
     /** Sources are checked strictly: what comes another way than answers go is dropped. */
-    private static final String STRICT = "1";
+    private static final String RP_FILTER_STRICT = "1";
 
-    private static final String LOOSE = "2";
+    private static final String RP_FILTER_LOOSE = "2";
 
     /**
      * What WireGuard knows of a peer.
      *
-     * @param hasKey whether both have agreed on a session's key
-     * @param heard bytes that came from it
+     * @param hasHandshake whether both have agreed on a session's key
+     * @param receivedBytes bytes that came from it
      */
-    record Contact(boolean hasKey, long heard) {}
+    record PeerStatus(boolean hasHandshake, long receivedBytes) {}
 
     private final SystemTools tools;
     private final int port;
     private final int joinPort;
-    private final String program;
-    private final Supplier<String> own;
-    private List<Cable> cables = List.of();
+    private final String userspaceProgram;
+    private final Supplier<String> localAddress;
+    private List<DirectRoute> appliedRoutes = List.of();
     private int appliedMtu;
 
     /**
      * @param joinPort TCP: who joins has no tunnel yet, and may have the address of a node
-     * @param program what does WireGuard's work where the kernel has none
-     * @param own this node's address
+     * @param userspaceProgram what does WireGuard's work where the kernel has none
+     * @param localAddress this node's address
      */
-    TunnelDevice(SystemTools tools, int port, int joinPort, String program, Supplier<String> own) {
+    TunnelDevice(SystemTools tools, int port, int joinPort, String userspaceProgram, Supplier<String> localAddress) {
         this.tools = tools;
         this.port = port;
         this.joinPort = joinPort;
-        this.program = program;
-        this.own = own;
+        this.userspaceProgram = userspaceProgram;
+        this.localAddress = localAddress;
     }
 
-    boolean isThere() {
-        return Files.exists(CARDS.resolve(NAME));
+    boolean exists() {
+        return Files.exists(NICS_DIR.resolve(NAME));
     }
 
     /** Makes or changes all of it, so that it is as planned. */
-    void make(TunnelKey key, List<TunnelPeer> peers) throws IOException {
-        if (!isThere()) {
-            add();
+    void configure(TunnelKey key, List<TunnelPeer> peers) throws IOException {
+        if (!exists()) {
+            createDevice();
         }
-        guard(peers);
-        var wires = wires(peers);
-        cables = List.copyOf(wires.values());
+        blockPlaintext(peers);
+        var directRoutes = findDirectRoutes(peers);
+        appliedRoutes = List.copyOf(directRoutes.values());
         int mtu = mtu();
         appliedMtu = mtu;
-        must(settings(key, peers), "wg", "syncconf", NAME, "/dev/stdin");
+        runOrThrow(wireGuardConfig(key, peers), "wg", "syncconf", NAME, "/dev/stdin");
         // What comes in by a device without an address is dropped where sources are checked at all.
-        must(
+        runOrThrow(
                 "address replace %s/32 dev %s\nlink set dev %s mtu %d up\n"
-                        .formatted(own.get(), NAME, NAME, Math.max(SMALLEST_MTU, mtu)),
+                        .formatted(localAddress.get(), NAME, NAME, Math.max(MIN_MTU, mtu)),
                 "ip",
                 "-batch",
                 "-");
-        allowOtherWays(wires.values().stream().map(Cable::card).distinct().toList());
-        leadBy(peers, wires, Math.max(SMALLEST_MTU, mtu));
+        allowAsymmetricRouting(directRoutes.values().stream().map(DirectRoute::nic).distinct().toList());
+        installRoutes(peers, directRoutes, Math.max(MIN_MTU, mtu));
     }
 
     private int mtu() {
-        return cables.stream().mapToInt(Cable::mtu).min().orElse(USUAL_MTU) - ADDED;
+        return appliedRoutes.stream().mapToInt(DirectRoute::mtu).min().orElse(DEFAULT_MTU) - MAX_OVERHEAD_BYTES;
     }
 
-    /** Whether the MTU of an underlying NIC has changed since {@link #make}. */
+    /** Whether the MTU of an underlying NIC has changed since {@link #configure}. */
     boolean hasStaleMtu() {
         return mtu() != appliedMtu;
     }
 
-    private void add() throws IOException {
-        var kernel = tools.run("", List.of("ip", "link", "add", NAME, "type", "wireguard"));
-        if (kernel.ok() || isThere()) {
+    private void createDevice() throws IOException {
+        var kernelResult = tools.run("", List.of("ip", "link", "add", NAME, "type", "wireguard"));
+        if (kernelResult.ok() || exists()) {
             return;
         }
         // A session of its own: no terminal ends it with the node. And nothing may come before it,
         // as nothing comes before a kernel.
-        var process =
+        var userspaceResult =
                 tools.run(
                         "",
                         List.of(
@@ -153,30 +153,30 @@ final class TunnelDevice {
                                 "sh",
                                 "-c",
                                 "echo -19 >/proc/self/autogroup; renice -n -20 -p $$; exec \"$0\" \"$1\"",
-                                program,
+                                userspaceProgram,
                                 NAME));
-        if (!process.ok() || !isThere()) {
+        if (!userspaceResult.ok() || !exists()) {
             throw new IOException(
                     "the kernel does not support WireGuard (%s), and %s failed: %s"
-                            .formatted(oneLine(kernel.text()), program, oneLine(process.text())));
+                            .formatted(oneLine(kernelResult.output()), userspaceProgram, oneLine(userspaceResult.output())));
         }
         LOG.warn(
                 "kernel does not support WireGuard; encrypting cluster traffic with {}, which takes several times as much CPU time",
-                program);
+                userspaceProgram);
     }
 
-    private String settings(TunnelKey key, List<TunnelPeer> peers) {
-        return "[Interface]\nPrivateKey = %s\nListenPort = %d\n".formatted(key.inSecret(), port)
-                + peers.stream().map(this::settings).collect(Collectors.joining());
+    private String wireGuardConfig(TunnelKey key, List<TunnelPeer> peers) {
+        return "[Interface]\nPrivateKey = %s\nListenPort = %d\n".formatted(key.privateKey(), port)
+                + peers.stream().map(this::peerSections).collect(Collectors.joining());
     }
 
-    private String settings(TunnelPeer peer) {
+    private String peerSections(TunnelPeer peer) {
         // By its next key it may agree on a session already, but not send anything.
-        return settings(peer, peer.key(), "AllowedIPs = %s/32\n".formatted(peer.address()))
-                + peer.next().map(next -> settings(peer, next, "")).orElse("");
+        return peerSection(peer, peer.key(), "AllowedIPs = %s/32\n".formatted(peer.address()))
+                + peer.nextKey().map(nextKey -> peerSection(peer, nextKey, "")).orElse("");
     }
 
-    private String settings(TunnelPeer peer, String key, String allowed) {
+    private String peerSection(TunnelPeer peer, String key, String allowedIps) {
         return """
         [Peer]
         PublicKey = %s
@@ -184,44 +184,44 @@ final class TunnelDevice {
         PersistentKeepalive = %d
         %s\
         """
-                .formatted(key, peer.address(), port, KEEPALIVE, allowed);
+                .formatted(key, peer.address(), port, KEEPALIVE_SECONDS, allowedIps);
     }
 
     // --- Ways ---------------------------------------------------------------------------------
 
     /** How the wire leads to a peer. */
-    private record Cable(String via, String card, String source) {
+    private record DirectRoute(String via, String nic, String source) {
         int mtu() {
             try {
                 return Integer.parseInt(
-                        Files.readString(CARDS.resolve(card).resolve("mtu")).strip());
+                        Files.readString(NICS_DIR.resolve(nic).resolve("mtu")).strip());
             } catch (IOException | NumberFormatException e) {
-                return USUAL_MTU;
+                return DEFAULT_MTU;
             }
         }
     }
 
     /** By address; without those to which no way leads now. */
-    private Map<String, Cable> wires(List<TunnelPeer> peers) {
-        var wires = new HashMap<String, Cable>();
-        var questions =
+    private Map<String, DirectRoute> findDirectRoutes(List<TunnelPeer> peers) {
+        var directRoutes = new HashMap<String, DirectRoute>();
+        var queries =
                 peers.stream()
                         .map(peer ->
                                 "route get %s ipproto 17 sport %d dport %d\n"
                                         .formatted(peer.address(), port, port))
                         .collect(Collectors.joining());
-        var said = tools.run(questions, List.of("ip", "-force", "-o", "-batch", "-")).text();
-        ROUTE.matcher(said)
+        var output = tools.run(queries, List.of("ip", "-force", "-o", "-batch", "-")).output();
+        ROUTE.matcher(output)
                 .results()
                 .filter(route -> !route.group(3).equals(NAME))
                 .forEach(route ->
-                        wires.put(
+                        directRoutes.put(
                                 route.group(1),
-                                new Cable(
+                                new DirectRoute(
                                         Optional.ofNullable(route.group(2)).orElse(""),
                                         route.group(3),
                                         route.group(4))));
-        return wires;
+        return directRoutes;
     }
 
     /**
@@ -229,57 +229,57 @@ final class TunnelDevice {
      * on. Otherwise its kernel would refuse by the wire what has just come by the tunnel, and the
      * same holds should the device vanish.
      */
-    private void guard(List<TunnelPeer> peers) throws IOException {
+    private void blockPlaintext(List<TunnelPeer> peers) throws IOException {
         addRules(
-                "pref %d ipproto 6 sport %d lookup %d".formatted(TRIAL, port, TRIAL),
-                "pref %d ipproto 17 sport %d dport %d lookup main".formatted(BY_WIRE, port, port),
-                "pref %d ipproto 6 sport %d lookup main".formatted(BY_WIRE, joinPort),
-                "pref %d ipproto 6 dport %d lookup main".formatted(BY_WIRE, joinPort),
-                "pref %d ipproto 6 sport %d lookup main".formatted(BY_WIRE, POWER_PORT),
-                "pref %d ipproto 6 dport %d lookup main".formatted(BY_WIRE, POWER_PORT));
-        must(
+                "pref %d ipproto 6 sport %d lookup %d".formatted(PROBE_RULE_AND_TABLE, port, PROBE_RULE_AND_TABLE),
+                "pref %d ipproto 17 sport %d dport %d lookup main".formatted(BYPASS_RULE_PRIORITY, port, port),
+                "pref %d ipproto 6 sport %d lookup main".formatted(BYPASS_RULE_PRIORITY, joinPort),
+                "pref %d ipproto 6 dport %d lookup main".formatted(BYPASS_RULE_PRIORITY, joinPort),
+                "pref %d ipproto 6 sport %d lookup main".formatted(BYPASS_RULE_PRIORITY, CONTAINER_FENCING_PORT),
+                "pref %d ipproto 6 dport %d lookup main".formatted(BYPASS_RULE_PRIORITY, CONTAINER_FENCING_PORT));
+        runOrThrow(
                 peers.stream()
-                        .filter(TunnelPeer::speaks)
+                        .filter(TunnelPeer::sendEncrypted)
                         .map(peer ->
                                 "route replace unreachable %s/32 metric 9999 table %d %s\n"
-                                        .formatted(peer.address(), TABLE, KEPT))
+                                        .formatted(peer.address(), PEER_TABLE, KERNEL_PROTOCOL))
                         .collect(Collectors.joining()),
                 "ip",
                 "-batch",
                 "-");
-        addRules("pref %d lookup %d".formatted(BY_TABLE, TABLE));
+        addRules("pref %d lookup %d".formatted(PEER_RULE_PRIORITY, PEER_TABLE));
     }
 
-    private void leadBy(List<TunnelPeer> peers, Map<String, Cable> wires, int mtu)
+    private void installRoutes(List<TunnelPeer> peers, Map<String, DirectRoute> directRoutes, int mtu)
             throws IOException {
         var routes = new StringBuilder();
-        var source = own.get();
+        var source = localAddress.get();
         for (var peer : peers) {
             routes.append(
                     "route replace %s/32 dev %s src %s table %d %s\n"
-                            .formatted(peer.address(), NAME, source, TRIAL, KEPT));
-            var wire = Optional.ofNullable(wires.get(peer.address()));
-            if (peer.speaks()) {
+                            .formatted(peer.address(), NAME, source, PROBE_RULE_AND_TABLE, KERNEL_PROTOCOL));
+            var directRoute = Optional.ofNullable(directRoutes.get(peer.address()));
+            if (peer.sendEncrypted()) {
                 routes.append(
                         "route replace %s/32 dev %s src %s table %d %s\n"
-                                .formatted(peer.address(), NAME, source, TABLE, KEPT));
-            } else if (wire.isPresent()) {
+                                .formatted(peer.address(), NAME, source, PEER_TABLE, KERNEL_PROTOCOL));
+            } else if (directRoute.isPresent()) {
                 // Smaller packets already: what is under way when the way changes must fit into the
                 // tunnel, or it is lost and sent again 0.2 s later.
                 routes.append(
                         "route replace %s/32 %sdev %s src %s mtu %d table %d %s\n"
                                 .formatted(
                                         peer.address(),
-                                        wire.get().via(),
-                                        wire.get().card(),
-                                        wire.get().source(),
+                                        directRoute.get().via(),
+                                        directRoute.get().nic(),
+                                        directRoute.get().source(),
                                         mtu,
-                                        TABLE,
-                                        KEPT));
+                                        PEER_TABLE,
+                                        KERNEL_PROTOCOL));
             }
         }
-        must(routes.toString(), "ip", "-batch", "-");
-        forgetOthers(peers);
+        runOrThrow(routes.toString(), "ip", "-batch", "-");
+        removeStaleRoutes(peers);
     }
 
     /**
@@ -289,7 +289,7 @@ final class TunnelDevice {
     private void addRules(String... rules) {
         tools.run(
                 Stream.of(rules)
-                        .map(rule -> "rule add %s %s\n".formatted(rule, KEPT))
+                        .map(rule -> "rule add %s %s\n".formatted(rule, KERNEL_PROTOCOL))
                         .collect(Collectors.joining()),
                 List.of("ip", "-force", "-batch", "-"));
     }
@@ -299,68 +299,68 @@ final class TunnelDevice {
      * whom this node speaks encrypted, and those of the trial to others. Somebody has taken away a
      * rule, a route or the device, or a rule of this server's own comes before Belay's.
      */
-    List<TunnelPeer> strays(List<TunnelPeer> peers) {
-        var source = own.get();
-        var questions =
+    List<TunnelPeer> misroutedPeers(List<TunnelPeer> peers) {
+        var source = localAddress.get();
+        var queries =
                 peers.stream()
                         .map(peer ->
                                 "route get %s from %s ipproto 6%s\n"
                                         .formatted(
                                                 peer.address(),
                                                 source,
-                                                peer.speaks() ? "" : " sport " + port))
+                                                peer.sendEncrypted() ? "" : " sport " + port))
                         .collect(Collectors.joining());
-        var said = tools.run(questions, List.of("ip", "-force", "-o", "-batch", "-")).text();
-        var led =
-                WAY.matcher(said)
+        var output = tools.run(queries, List.of("ip", "-force", "-o", "-batch", "-")).output();
+        var tunneledAddresses =
+                ROUTE_FROM_SOURCE.matcher(output)
                         .results()
-                        .filter(way -> way.group(2).equals(NAME))
-                        .map(way -> way.group(1))
+                        .filter(route -> route.group(2).equals(NAME))
+                        .map(route -> route.group(1))
                         .collect(Collectors.toSet());
-        return peers.stream().filter(peer -> !led.contains(peer.address())).toList();
+        return peers.stream().filter(peer -> !tunneledAddresses.contains(peer.address())).toList();
     }
 
     /**
      * Whether TCP gets through to a peer by the tunnel, whatever way it takes else: two machines
      * may have agreed on a key, and a firewall between the device and the programs.
      *
-     * @param open a port on which the peer's node listens
+     * @param peerPort a port on which the peer's node listens
      */
-    boolean isLetThroughTo(TunnelPeer peer, int open) {
+    boolean probe(TunnelPeer peer, int peerPort) {
         try (var socket = new Socket()) {
             socket.setReuseAddress(true);
             // It leaves nothing behind that would be in the next trial's way.
             socket.setSoLinger(true, 0);
-            socket.bind(new InetSocketAddress(own.get(), port));
-            socket.connect(new InetSocketAddress(peer.address(), open), TRIAL_MILLIS);
+            socket.bind(new InetSocketAddress(localAddress.get(), port));
+            socket.connect(new InetSocketAddress(peer.address(), peerPort), PROBE_TIMEOUT_MILLIS);
             return true;
         } catch (IOException e) {
             return false;
         }
     }
 
-    private void forgetOthers(List<TunnelPeer> peers) {
-        var known = peers.stream().map(TunnelPeer::address).toList();
-        var plain = peers.stream().filter(peer -> !peer.speaks()).map(TunnelPeer::address).toList();
-        var table = tools.run("", List.of("ip", "route", "show", "table", "" + TABLE)).text();
-        var old = new ArrayList<String>();
-        KNOWN.matcher(table)
+    private void removeStaleRoutes(List<TunnelPeer> peers) {
+        var peerAddresses = peers.stream().map(TunnelPeer::address).toList();
+        var plaintextAddresses = peers.stream().filter(peer -> !peer.sendEncrypted()).map(TunnelPeer::address).toList();
+        var table = tools.run("", List.of("ip", "route", "show", "table", "" + PEER_TABLE)).output();
+        var deleteCommands = new ArrayList<String>();
+        TABLE_ENTRY.matcher(table)
                 .results()
                 .forEach(route -> {
                     var address = route.group(2);
-                    boolean isGuard = route.group(1) != null;
-                    if (!known.contains(address) || (isGuard && plain.contains(address))) {
-                        old.add(
+                    boolean isUnreachableRoute = route.group(1) != null;
+                    if (!peerAddresses.contains(address) || (isUnreachableRoute && plaintextAddresses.contains(address))) {
+                        deleteCommands.add(
                                 "route del %s%s/32%s table %d\n"
                                         .formatted(
-                                                isGuard ? "unreachable " : "",
+                                                isUnreachableRoute ? "unreachable " : "",
                                                 address,
-                                                isGuard ? " metric 9999" : "",
-                                                TABLE));
+                                                isUnreachableRoute ? " metric 9999" : "",
+                                                PEER_TABLE));
                     }
                 });
-        if (!old.isEmpty()) {
-            tools.run(String.join("", old), List.of("ip", "-force", "-batch", "-"));
+        if (!deleteCommands.isEmpty()) {
+            tools.run(String.join("", deleteCommands), List.of("ip", "-force", "-batch", "-"));
         }
     }
 
@@ -368,14 +368,14 @@ final class TunnelDevice {
      * While only some nodes speak by the tunnel, answers come another way than questions go, which
      * a strict filter of sources drops.
      */
-    private static void allowOtherWays(List<String> cards) {
-        var all = new ArrayList<>(cards);
-        all.add(NAME);
+    private static void allowAsymmetricRouting(List<String> nics) {
+        var devices = new ArrayList<>(nics);
+        devices.add(NAME);
         try {
-            boolean isStrict = isStrict("all");
-            for (var card : all) {
-                if (isStrict || isStrict(card)) {
-                    Files.writeString(filter(card), LOOSE);
+            boolean isStrictGlobally = hasStrictRpFilter("all");
+            for (var nic : devices) {
+                if (isStrictGlobally || hasStrictRpFilter(nic)) {
+                    Files.writeString(rpFilterFile(nic), RP_FILTER_LOOSE);
                 }
             }
         } catch (IOException e) {
@@ -385,37 +385,37 @@ final class TunnelDevice {
         }
     }
 
-    private static boolean isStrict(String card) throws IOException {
-        return Files.readString(filter(card)).strip().equals(STRICT);
+    private static boolean hasStrictRpFilter(String nic) throws IOException {
+        return Files.readString(rpFilterFile(nic)).strip().equals(RP_FILTER_STRICT);
     }
 
-    private static Path filter(String card) {
-        return FILTERS.resolve(card).resolve("rp_filter");
+    private static Path rpFilterFile(String nic) {
+        return IPV4_CONF_DIR.resolve(nic).resolve("rp_filter");
     }
 
     // --- Peers --------------------------------------------------------------------------------
 
     /** By the peers' keys. */
-    static Map<String, Contact> contacts(SystemTools tools) {
-        var contacts = new HashMap<String, Contact>();
-        for (var line : tools.run("", List.of("wg", "show", NAME, "dump")).text().split("\n")) {
+    static Map<String, PeerStatus> peerStatuses(SystemTools tools) {
+        var statuses = new HashMap<String, PeerStatus>();
+        for (var line : tools.run("", List.of("wg", "show", NAME, "dump")).output().split("\n")) {
             // Key, shared key, endpoint, addresses, last agreement, received, sent, keepalive.
-            var words = line.split("\t");
-            if (words.length == 8) {
-                contacts.put(
-                        words[0], new Contact(!words[4].equals("0"), Long.parseLong(words[5])));
+            var fields = line.split("\t");
+            if (fields.length == 8) {
+                statuses.put(
+                        fields[0], new PeerStatus(!fields[4].equals("0"), Long.parseLong(fields[5])));
             }
         }
-        return contacts;
+        return statuses;
     }
 
     /**
      * Forgets what WireGuard knows of a peer, and begins anew with it. A machine that boots with
      * its clock behind is refused otherwise: what it says looks like a repetition.
      */
-    void meetAnew(TunnelPeer peer) {
+    void resetPeer(TunnelPeer peer) {
         tools.run("", List.of("wg", "set", NAME, "peer", peer.key(), "remove"));
-        tools.run(settings(peer), List.of("wg", "addconf", NAME, "/dev/stdin"));
+        tools.run(peerSections(peer), List.of("wg", "addconf", NAME, "/dev/stdin"));
     }
 
     /** Takes all of it away: what goes to peers goes by the wire, readable. */
@@ -423,20 +423,20 @@ final class TunnelDevice {
         // One line takes away one of the rules that have this number.
         tools.run(
                 "rule del pref %d\nroute flush table %d\nlink del %s\n"
-                                .formatted(BY_TABLE, TABLE, NAME)
-                        + "rule del pref %d\n".formatted(BY_WIRE).repeat(BY_WIRE_RULES)
-                        + "rule del pref %d\n".formatted(TRIAL),
+                                .formatted(PEER_RULE_PRIORITY, PEER_TABLE, NAME)
+                        + "rule del pref %d\n".formatted(BYPASS_RULE_PRIORITY).repeat(BYPASS_RULE_COUNT)
+                        + "rule del pref %d\n".formatted(PROBE_RULE_AND_TABLE),
                 List.of("ip", "-force", "-batch", "-"));
     }
 
-    private void must(String input, String... command) throws IOException {
-        var answer = tools.run(input, List.of(command));
-        if (!answer.ok()) {
-            throw new IOException("%s failed: %s".formatted(command[0], oneLine(answer.text())));
+    private void runOrThrow(String input, String... command) throws IOException {
+        var result = tools.run(input, List.of(command));
+        if (!result.ok()) {
+            throw new IOException("%s failed: %s".formatted(command[0], oneLine(result.output())));
         }
     }
 
-    private static String oneLine(String said) {
-        return said.strip().replaceAll("\\s*\n\\s*", "; ");
+    private static String oneLine(String output) {
+        return output.strip().replaceAll("\\s*\n\\s*", "; ");
     }
 }

@@ -21,13 +21,13 @@ public final class TunnelFirewall {
     private static final String TABLE = "belay_tunnel";
 
     /** From these the kernel takes a port for who names none. */
-    private static final Path ANY_PORT = Path.of("/proc/sys/net/ipv4/ip_local_port_range");
+    private static final Path EPHEMERAL_RANGE_FILE = Path.of("/proc/sys/net/ipv4/ip_local_port_range");
 
     /** The users of confined QEMUs (confine.c). Their brokers allow only their own VM's ports. */
-    private static final String CONFINED_USERS = "1879048192-1883242495";
+    private static final String CONFINED_UID_RANGE = "1879048192-1883242495";
 
-    private static final int LONGEST = 64;
-    private static final String USUAL = "32768-60999";
+    private static final int MAX_RANGE_FILE_BYTES = 64;
+    private static final String DEFAULT_EPHEMERAL_RANGE = "32768-60999";
 
     /**
      * What this node listens on.
@@ -35,48 +35,48 @@ public final class TunnelFirewall {
      * @param address on which disks, memory and packets of VMs are served, at any free port
      * @param tcp those of the node
      * @param udp likewise
-     * @param open those to which strangers may come, wherever they are
+     * @param publicPorts those to which strangers may come, wherever they are
      */
     public record Ports(
-            Supplier<String> address, SortedSet<Integer> tcp, int udp, SortedSet<Integer> open) {
+            Supplier<String> address, SortedSet<Integer> tcp, int udp, SortedSet<Integer> publicPorts) {
         public Ports {
             tcp = new TreeSet<>(tcp);
-            open = new TreeSet<>(open);
+            publicPorts = new TreeSet<>(publicPorts);
         }
     }
 
     /** Whether the kernel has a table of this name. */
     @FunctionalInterface
-    interface TableSearch {
-        boolean has(String table) throws IOException;
+    interface TableLookup {
+        boolean exists(String table) throws IOException;
     }
 
     private final SystemTools tools;
     private final Ports ports;
-    private final TableSearch kernel;
+    private final TableLookup tables;
 
     /** The rules that the kernel got from this process; empty: none. */
-    private String given = "";
+    private String appliedRules = "";
 
-    private boolean hasFailed;
+    private boolean lastUpdateFailed;
 
     public TunnelFirewall(SystemTools tools, Ports ports) {
-        this(tools, ports, KernelTables::has);
+        this(tools, ports, KernelTables::exists);
     }
 
-    TunnelFirewall(SystemTools tools, Ports ports, TableSearch kernel) {
+    TunnelFirewall(SystemTools tools, Ports ports, TableLookup tables) {
         this.tools = tools;
         this.ports = ports;
-        this.kernel = kernel;
+        this.tables = tables;
     }
 
     /** Whether the ports are closed, by whomever. */
-    boolean isClosed() {
+    boolean arePortsClosed() {
         try {
-            return kernel.has(TABLE);
+            return tables.exists(TABLE);
         } catch (IOException _) {
             // A kernel that does not say so has no other rules than this process made.
-            return !given.isEmpty();
+            return !appliedRules.isEmpty();
         }
     }
 
@@ -84,62 +84,62 @@ public final class TunnelFirewall {
      * Closes the ports, unless the kernel has just these rules: whoever reloads a firewall removes
      * them, and those of another Belay, or for another range of ports, do not do.
      */
-    void close() {
+    void closePorts() {
         var rules = rules();
-        boolean isClosed = isClosed();
-        if (isClosed && rules.equals(given)) {
+        boolean arePortsClosed = arePortsClosed();
+        if (arePortsClosed && rules.equals(appliedRules)) {
             return;
         }
-        if (!isClosed && !given.isEmpty()) {
+        if (!arePortsClosed && !appliedRules.isEmpty()) {
             LOG.warn("firewall rules were changed externally, so Belay's ports were briefly open");
         }
-        boolean isDone =
-                isDone(
+        boolean succeeded =
+                checkResult(
                         tools.run(rules, List.of("nft", "-f", "-")),
-                        isClosed
+                        arePortsClosed
                                 ? "cannot update the rules that close Belay's ports"
                                 : "cannot close Belay's ports, which remain open to all");
-        given = isDone ? rules : "";
+        appliedRules = succeeded ? rules : "";
     }
 
     /** Opens the ports if they are closed. */
-    void open() {
-        if (!isClosed() || isDone(remove(tools), "cannot reopen Belay's ports")) {
-            given = "";
+    void openPorts() {
+        if (!arePortsClosed() || checkResult(remove(tools), "cannot reopen Belay's ports")) {
+            appliedRules = "";
         }
     }
 
-    static SystemTools.Printed remove(SystemTools tools) {
+    static SystemTools.Result remove(SystemTools tools) {
         // Added first, as what is not there cannot be deleted.
         return tools.run(
                 "add table inet %1$s\ndelete table inet %1$s\n".formatted(TABLE),
                 List.of("nft", "-f", "-"));
     }
 
-    private boolean isDone(SystemTools.Printed answer, String otherwise) {
-        if (!answer.ok() && !hasFailed) {
+    private boolean checkResult(SystemTools.Result result, String errorMessage) {
+        if (!result.ok() && !lastUpdateFailed) {
             LOG.error(
                     "{}; retrying every second. nft: {}",
-                    otherwise,
-                    answer.text().strip().lines().findFirst().orElse("no output"));
+                    errorMessage,
+                    result.output().strip().lines().findFirst().orElse("no output"));
         }
-        hasFailed = !answer.ok();
-        return answer.ok();
+        lastUpdateFailed = !result.ok();
+        return result.ok();
     }
 
-    private static String list(SortedSet<Integer> ports) {
+    private static String formatPorts(SortedSet<Integer> ports) {
         return String.join(", ", ports.stream().map(String::valueOf).toList());
     }
 
     /** As nftables has it: from the first to the last one. */
-    private static String anyPort() {
+    private static String ephemeralPortRange() {
         // The kernel gives such a file at once, or only its beginning.
-        try (var file = Files.newInputStream(ANY_PORT)) {
-            return new String(file.readNBytes(LONGEST), StandardCharsets.US_ASCII)
+        try (var file = Files.newInputStream(EPHEMERAL_RANGE_FILE)) {
+            return new String(file.readNBytes(MAX_RANGE_FILE_BYTES), StandardCharsets.US_ASCII)
                     .strip()
                     .replaceAll("\\s+", "-");
         } catch (IOException e) {
-            return USUAL;
+            return DEFAULT_EPHEMERAL_RANGE;
         }
     }
 
@@ -174,11 +174,11 @@ public final class TunnelFirewall {
                 .formatted(
                         TABLE,
                         TunnelDevice.NAME,
-                        list(ports.tcp()),
+                        formatPorts(ports.tcp()),
                         ports.udp(),
                         ports.address().get(),
-                        anyPort(),
-                        list(ports.open()),
-                        CONFINED_USERS);
+                        ephemeralPortRange(),
+                        formatPorts(ports.publicPorts()),
+                        CONFINED_UID_RANGE);
     }
 }

@@ -19,12 +19,12 @@ import javax.crypto.KeyAgreement;
 
 /** A node's key (X25519). Its secret half never leaves the node, and is in no text. */
 public final class TunnelKey {
-    private static final int BYTES = 32;
+    private static final int KEY_BYTES = 32;
 
     /** From the secret half and this point the public one follows. */
-    private static final BigInteger BASE = BigInteger.valueOf(9);
+    private static final BigInteger BASE_POINT = BigInteger.valueOf(9);
 
-    private static final Pattern FORM = Pattern.compile("[A-Za-z0-9+/]{43}=");
+    private static final Pattern BASE64_KEY = Pattern.compile("[A-Za-z0-9+/]{43}=");
 
     private final byte[] secret;
 
@@ -32,24 +32,24 @@ public final class TunnelKey {
         this.secret = secret;
     }
 
-    static boolean isKey(String text) {
-        return FORM.matcher(text).matches();
+    static boolean isValidKey(String text) {
+        return BASE64_KEY.matcher(text).matches();
     }
 
     public static TunnelKey random() {
-        var secret = new byte[BYTES];
+        var secret = new byte[KEY_BYTES];
         new SecureRandom().nextBytes(secret);
         // As the curve wants it.
         secret[0] &= (byte) 0xf8;
-        secret[BYTES - 1] = (byte) ((secret[BYTES - 1] & 0x7f) | 0x40);
+        secret[KEY_BYTES - 1] = (byte) ((secret[KEY_BYTES - 1] & 0x7f) | 0x40);
         return new TunnelKey(secret);
     }
 
     /** The key in that file, which is made if there is none. */
-    public static TunnelKey of(Path file) throws IOException {
+    public static TunnelKey loadOrCreate(Path file) throws IOException {
         if (Files.exists(file)) {
             var text = Files.readString(file).strip();
-            if (!isKey(text)) {
+            if (!isValidKey(text)) {
                 throw new IOException(
                         "%s does not contain a valid key. Delete it so that the node generates a new one"
                                 .formatted(file));
@@ -63,25 +63,25 @@ public final class TunnelKey {
 
     /** Nobody but the file's owner can read it, not for a moment. */
     public void write(Path file) throws IOException {
-        var folder = file.toAbsolutePath().getParent();
-        Files.createDirectories(folder);
-        Files.setPosixFilePermissions(folder, PosixFilePermissions.fromString("rwx------"));
-        DurableFile.writeSecret(file, (inSecret() + "\n").getBytes(StandardCharsets.UTF_8));
+        var directory = file.toAbsolutePath().getParent();
+        Files.createDirectories(directory);
+        Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
+        DurableFile.writeSecret(file, (privateKey() + "\n").getBytes(StandardCharsets.UTF_8));
     }
 
     /** The secret half, for WireGuard alone. */
-    String inSecret() {
+    String privateKey() {
         return Base64.getEncoder().encodeToString(secret);
     }
 
     /** The public half, by which other nodes know this one. */
-    public String inPublic() {
+    public String publicKey() {
         try {
             var curve = NamedParameterSpec.X25519;
-            var keys = KeyFactory.getInstance("X25519");
+            var keyFactory = KeyFactory.getInstance("X25519");
             var agreement = KeyAgreement.getInstance("X25519");
-            agreement.init(keys.generatePrivate(new XECPrivateKeySpec(curve, secret)));
-            agreement.doPhase(keys.generatePublic(new XECPublicKeySpec(curve, BASE)), true);
+            agreement.init(keyFactory.generatePrivate(new XECPrivateKeySpec(curve, secret)));
+            agreement.doPhase(keyFactory.generatePublic(new XECPublicKeySpec(curve, BASE_POINT)), true);
             return Base64.getEncoder().encodeToString(agreement.generateSecret());
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException("this Java runtime does not support X25519", e);

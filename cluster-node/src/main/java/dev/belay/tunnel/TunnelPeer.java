@@ -7,19 +7,19 @@ import java.util.Optional;
  *
  * @param address on the cluster's network, IPv4
  * @param key its public half
- * @param speaks whether this node says nothing to it that is not encrypted; else it only hears it
+ * @param sendEncrypted whether this node says nothing to it that is not encrypted; else it only hears it
  *     by the tunnel, too
- * @param next the public half of the key that it is about to take
+ * @param nextKey the public half of the key that it is about to take
  */
 public record TunnelPeer(
-        String name, String address, String key, boolean speaks, Optional<String> next) {
+        String name, String address, String key, boolean sendEncrypted, Optional<String> nextKey) {
     /** One that keeps its key. */
-    public TunnelPeer(String name, String address, String key, boolean speaks) {
-        this(name, address, key, speaks, Optional.empty());
+    public TunnelPeer(String name, String address, String key, boolean sendEncrypted) {
+        this(name, address, key, sendEncrypted, Optional.empty());
     }
 
     /** The same node with the key that it has taken. */
-    TunnelPeer renewed() {
-        return new TunnelPeer(name, address, next.orElse(key), speaks);
+    TunnelPeer withRotatedKey() {
+        return new TunnelPeer(name, address, nextKey.orElse(key), sendEncrypted);
     }
 }

@@ -1,7 +1,7 @@
 package dev.belay.tunnel;
 
-import dev.belay.decision.encryption.Encryption;
-import dev.belay.decision.encryption.Encryption.NodeKey;
+import dev.belay.decision.encryption.EncryptionState;
+import dev.belay.decision.encryption.EncryptionState.NodeKey;
 import dev.belay.model.ServerName;
 import dev.belay.os.DurableFile;
 import java.io.IOException;
@@ -20,30 +20,30 @@ import java.util.stream.Stream;
  * With whom a node has the tunnel. It is kept in a file, as a node needs it before it hears of the
  * journal: a line for each other node, and one when the ports are closed.
  *
- * @param changes how many events of the journal it comes from: of two the one with more is newer
- * @param closed whether Belay's ports answer nobody outside of the tunnel
+ * @param version how many events of the journal it comes from: of two the one with more is newer
+ * @param portsClosed whether Belay's ports answer nobody outside of the tunnel
  */
-public record TunnelPlan(long changes, List<TunnelPeer> peers, boolean closed) {
+public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClosed) {
     public static final TunnelPlan NONE = new TunnelPlan(0, List.of(), false);
 
     /**
      * What the first node of a new cluster begins with: it wants encryption, and hears all until
      * the journal has that. Who joins before would not know it.
      */
-    public static final TunnelPlan OF_A_FOUNDER = new TunnelPlan(0, List.of(), true);
+    public static final TunnelPlan BOOTSTRAP = new TunnelPlan(0, List.of(), true);
 
     /** What a node has whose file is damaged: any word of the journal is newer than that. */
     static final TunnelPlan UNKNOWN = new TunnelPlan(-1, List.of(), true);
 
     private static final Comparator<TunnelPeer> BY_NAME = Comparator.comparing(TunnelPeer::name);
 
-    private static final String CHANGES = "changes ";
-    private static final String CLOSED = "closed";
-    private static final String SPEAKS = "speaks";
-    private static final String HEARS = "hears";
-    private static final int WORDS = 4;
-    private static final int WORDS_AND_NEXT = 5;
-    private static final int MOST_PEERS = 1000;
+    private static final String VERSION_PREFIX = "changes ";
+    private static final String PORTS_CLOSED_LINE = "closed";
+    private static final String SEND_ENCRYPTED_TOKEN = "speaks";
+    private static final String RECEIVE_ONLY_TOKEN = "hears";
+    private static final int FIELD_COUNT = 4;
+    private static final int FIELD_COUNT_WITH_NEXT_KEY = 5;
+    private static final int MAX_PEERS = 1000;
 
     public TunnelPlan {
         peers = List.copyOf(peers);
@@ -56,41 +56,41 @@ public record TunnelPlan(long changes, List<TunnelPeer> peers, boolean closed) {
      * has answered, and closes its ports last. On the way back it opens them first, and speaks
      * readably only when nobody's are closed.
      *
-     * @param others those nodes of the cluster that this one talks to
-     * @param answered the keys of those that have answered by the tunnel
+     * @param otherNodes those nodes of the cluster that this one talks to
+     * @param reachableKeys the keys of those that have answered by the tunnel
      */
-    TunnelPlan following(
-            Encryption journal, Collection<ServerName> others, Collection<String> answered) {
-        var keys = journal.keys().stream().filter(key -> others.contains(key.node())).toList();
-        if (journal.wanted()) {
+    TunnelPlan advance(
+            EncryptionState clusterState, Collection<ServerName> otherNodes, Collection<String> reachableKeys) {
+        var keys = clusterState.keys().stream().filter(key -> otherNodes.contains(key.node())).toList();
+        if (clusterState.enabled()) {
             // Who has not told its key yet keeps the one that this node was given with the others.
-            var untold =
+            var unpublishedPeers =
                     peers.stream()
-                            .filter(peer -> others.contains(new ServerName(peer.name())))
-                            .filter(peer -> journal.of(new ServerName(peer.name())).isEmpty());
-            var told =
+                            .filter(peer -> otherNodes.contains(new ServerName(peer.name())))
+                            .filter(peer -> clusterState.keyOf(new ServerName(peer.name())).isEmpty());
+            var publishedPeers =
                     keys.stream()
                             .map(key ->
-                                    peer(
+                                    toPeer(
                                             key,
-                                            journal.closed()
-                                                    || speaksTo(key)
-                                                    || answered.contains(key.key())));
+                                            clusterState.plaintextClosed()
+                                                    || sendsEncryptedTo(key)
+                                                    || reachableKeys.contains(key.key())));
             return new TunnelPlan(
-                    journal.changes(),
-                    Stream.concat(told, untold).sorted(BY_NAME).toList(),
-                    (closed && !isOfAFounder()) || journal.closed());
+                    clusterState.version(),
+                    Stream.concat(publishedPeers, unpublishedPeers).sorted(BY_NAME).toList(),
+                    (portsClosed && !isBootstrap()) || clusterState.plaintextClosed());
         }
-        boolean isOver =
-                peers.stream().noneMatch(TunnelPeer::speaks)
-                        && keys.stream().noneMatch(key -> key.speaks() || key.closed());
-        boolean someoneIsClosed = keys.stream().anyMatch(NodeKey::closed);
+        boolean isTunnelUnused =
+                peers.stream().noneMatch(TunnelPeer::sendEncrypted)
+                        && keys.stream().noneMatch(key -> key.sendsEncrypted() || key.plaintextClosed());
+        boolean anyPortsClosed = keys.stream().anyMatch(NodeKey::plaintextClosed);
         return new TunnelPlan(
-                journal.changes(),
-                isOver
+                clusterState.version(),
+                isTunnelUnused
                         ? List.of()
                         : keys.stream()
-                                .map(key -> peer(key, someoneIsClosed && speaksTo(key)))
+                                .map(key -> toPeer(key, anyPortsClosed && sendsEncryptedTo(key)))
                                 .sorted(BY_NAME)
                                 .toList(),
                 false);
@@ -102,56 +102,56 @@ public record TunnelPlan(long changes, List<TunnelPeer> peers, boolean closed) {
      *
      * @param nodes all of the cluster
      */
-    Set<ServerName> removed(Encryption journal, Collection<ServerName> nodes) {
-        var taken =
-                journal.keys().stream()
+    Set<ServerName> removedPeers(EncryptionState clusterState, Collection<ServerName> nodes) {
+        var addressesInUse =
+                clusterState.keys().stream()
                         .filter(key -> nodes.contains(key.node()))
                         .map(NodeKey::address)
                         .collect(Collectors.toSet());
         return peers.stream()
-                .filter(peer -> !taken.contains(peer.address()))
+                .filter(peer -> !addressesInUse.contains(peer.address()))
                 .map(peer -> new ServerName(peer.name()))
                 .filter(node -> !nodes.contains(node))
                 .collect(Collectors.toUnmodifiableSet());
     }
 
-    boolean isOfAFounder() {
-        return equals(OF_A_FOUNDER);
+    boolean isBootstrap() {
+        return equals(BOOTSTRAP);
     }
 
-    private TunnelPeer peer(NodeKey told, boolean speaks) {
+    private TunnelPeer toPeer(NodeKey nodeKey, boolean sendEncrypted) {
         var peer =
                 new TunnelPeer(
-                        told.node().value(), told.address(), told.key(), speaks, told.next());
+                        nodeKey.node().value(), nodeKey.address(), nodeKey.key(), sendEncrypted, nodeKey.nextKey());
         // Whoever has been heard by its next key has no other one any more, and tells that soon.
         return peers.stream()
-                        .anyMatch(one ->
-                                one.name().equals(peer.name())
-                                        && told.next().equals(Optional.of(one.key())))
-                ? peer.renewed()
+                        .anyMatch(existing ->
+                                existing.name().equals(peer.name())
+                                        && nodeKey.nextKey().equals(Optional.of(existing.key())))
+                ? peer.withRotatedKey()
                 : peer;
     }
 
     /**
      * What follows when some have been heard by their next keys.
      *
-     * @param heard these keys
+     * @param rotatedKeys these keys
      */
-    TunnelPlan renewed(Collection<String> heard) {
+    TunnelPlan withRotatedKeys(Collection<String> rotatedKeys) {
         return new TunnelPlan(
-                changes,
+                version,
                 peers.stream()
                         .map(peer ->
-                                peer.next().filter(heard::contains).isPresent()
-                                        ? peer.renewed()
+                                peer.nextKey().filter(rotatedKeys::contains).isPresent()
+                                        ? peer.withRotatedKey()
                                         : peer)
                         .toList(),
-                closed);
+                portsClosed);
     }
 
-    private boolean speaksTo(NodeKey other) {
+    private boolean sendsEncryptedTo(NodeKey nodeKey) {
         return peers.stream()
-                .anyMatch(peer -> peer.speaks() && peer.name().equals(other.node().value()));
+                .anyMatch(peer -> peer.sendEncrypted() && peer.name().equals(nodeKey.node().value()));
     }
 
     public static TunnelPlan read(Path file) throws IOException {
@@ -159,35 +159,35 @@ public record TunnelPlan(long changes, List<TunnelPeer> peers, boolean closed) {
             return NONE;
         }
         var peers = new ArrayList<TunnelPeer>();
-        long changes = 0;
-        var closed = false;
+        long version = 0;
+        var portsClosed = false;
         for (var line : Files.readAllLines(file)) {
-            var words = line.strip().split("\\s+");
+            var fields = line.strip().split("\\s+");
             if (line.isBlank() || line.startsWith("#")) {
                 continue;
             }
-            if (line.matches(CHANGES + "\\d{1,18}")) {
-                changes = Long.parseLong(line.substring(CHANGES.length()));
-            } else if (line.equals(CLOSED)) {
-                closed = true;
-            } else if ((words.length == WORDS || words.length == WORDS_AND_NEXT)
-                    && TunnelKey.isKey(words[2])
-                    && TunnelKey.isKey(words[words.length == WORDS ? 2 : WORDS])
-                    && peers.size() < MOST_PEERS) {
+            if (line.matches(VERSION_PREFIX + "\\d{1,18}")) {
+                version = Long.parseLong(line.substring(VERSION_PREFIX.length()));
+            } else if (line.equals(PORTS_CLOSED_LINE)) {
+                portsClosed = true;
+            } else if ((fields.length == FIELD_COUNT || fields.length == FIELD_COUNT_WITH_NEXT_KEY)
+                    && TunnelKey.isValidKey(fields[2])
+                    && TunnelKey.isValidKey(fields[fields.length == FIELD_COUNT ? 2 : FIELD_COUNT])
+                    && peers.size() < MAX_PEERS) {
                 peers.add(
                         new TunnelPeer(
-                                words[0],
-                                words[1],
-                                words[2],
-                                words[3].equals(SPEAKS),
-                                Stream.of(words).skip(WORDS).findFirst()));
+                                fields[0],
+                                fields[1],
+                                fields[2],
+                                fields[3].equals(SEND_ENCRYPTED_TOKEN),
+                                Stream.of(fields).skip(FIELD_COUNT).findFirst()));
             } else {
                 throw new IOException(
                         "%s contains an invalid line; each peer needs a name, address, key, and '%s' or '%s'"
-                                .formatted(file, SPEAKS, HEARS));
+                                .formatted(file, SEND_ENCRYPTED_TOKEN, RECEIVE_ONLY_TOKEN));
             }
         }
-        return new TunnelPlan(changes, peers, closed);
+        return new TunnelPlan(version, peers, portsClosed);
     }
 
     /** Whole or not at all, and on the disk when it returns. */
@@ -200,14 +200,14 @@ public record TunnelPlan(long changes, List<TunnelPeer> peers, boolean closed) {
                                                 peer.name(),
                                                 peer.address(),
                                                 peer.key(),
-                                                peer.speaks() ? SPEAKS : HEARS,
-                                                peer.next().map(next -> " " + next).orElse("")))
+                                                peer.sendEncrypted() ? SEND_ENCRYPTED_TOKEN : RECEIVE_ONLY_TOKEN,
+                                                peer.nextKey().map(nextKey -> " " + nextKey).orElse("")))
                         .collect(Collectors.joining());
         DurableFile.write(
                 file,
                 "# Generated by Belay: this node's encrypted tunnel peers.\n"
-                        + "%s%d\n".formatted(CHANGES, changes)
-                        + (closed ? CLOSED + "\n" : "")
+                        + "%s%d\n".formatted(VERSION_PREFIX, version)
+                        + (portsClosed ? PORTS_CLOSED_LINE + "\n" : "")
                         + lines);
     }
 }

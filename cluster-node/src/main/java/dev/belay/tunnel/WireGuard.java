@@ -5,19 +5,19 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /** What encrypts on this machine. It takes root to find out. */
-public record WireGuard(Engine engine, String why) {
-    private static final String PROBE = "belay-probe";
+public record WireGuard(Implementation implementation, String reason) {
+    private static final String PROBE_DEVICE = "belay-probe";
     private static final String NO_WG = "the wg command is missing";
     private static final String NO_PERMISSION = "creating a network device is not permitted";
     private static final String NO_TUN =
             "the kernel does not support WireGuard, and wireguard-go has no /dev/net/tun";
 
     /** The answers that prove that WireGuard is unavailable. */
-    private static final Pattern ABSENT =
+    private static final Pattern UNAVAILABLE_ERROR =
             Pattern.compile("(?i)No such file|Unknown device type|not supported|not permitted");
 
     /** What does the work. */
-    public enum Engine {
+    public enum Implementation {
         KERNEL,
         /** A program, at several times the processor time. */
         PROGRAM,
@@ -31,51 +31,51 @@ public record WireGuard(Engine engine, String why) {
     /**
      * Finds out what encrypts here.
      *
-     * @param program what does the work where the kernel cannot
+     * @param userspaceProgram what does the work where the kernel cannot
      */
-    public static WireGuard here(SystemTools tools, String program) {
+    public static WireGuard detect(SystemTools tools, String userspaceProgram) {
         var wg = tools.run("", List.of("wg", "--version"));
         if (!wg.ok()) {
-            return ABSENT.matcher(wg.text()).find()
-                    ? new WireGuard(Engine.NONE, NO_WG)
-                    : new WireGuard(Engine.UNKNOWN, wg.text().strip());
+            return UNAVAILABLE_ERROR.matcher(wg.output()).find()
+                    ? new WireGuard(Implementation.NONE, NO_WG)
+                    : new WireGuard(Implementation.UNKNOWN, wg.output().strip());
         }
-        var made = tools.run("", List.of("ip", "link", "add", PROBE, "type", "wireguard"));
+        var addResult = tools.run("", List.of("ip", "link", "add", PROBE_DEVICE, "type", "wireguard"));
         // A probe that timed out may have left its device.
-        if (made.ok() || made.text().contains("File exists")) {
-            tools.run("", List.of("ip", "link", "del", PROBE));
-            return new WireGuard(Engine.KERNEL, "");
+        if (addResult.ok() || addResult.output().contains("File exists")) {
+            tools.run("", List.of("ip", "link", "del", PROBE_DEVICE));
+            return new WireGuard(Implementation.KERNEL, "");
         }
-        var why = made.text().strip().lines().findFirst().orElse("no reason given");
-        if (!ABSENT.matcher(why).find()) {
-            return new WireGuard(Engine.UNKNOWN, why);
+        var reason = addResult.output().strip().lines().findFirst().orElse("no reason given");
+        if (!UNAVAILABLE_ERROR.matcher(reason).find()) {
+            return new WireGuard(Implementation.UNKNOWN, reason);
         }
-        if (why.contains("not permitted")) {
-            return new WireGuard(Engine.NONE, NO_PERMISSION);
+        if (reason.contains("not permitted")) {
+            return new WireGuard(Implementation.NONE, NO_PERMISSION);
         }
-        boolean hasProgram = tools.run("", List.of(program, "--version")).ok();
+        boolean hasProgram = tools.run("", List.of(userspaceProgram, "--version")).ok();
         if (hasProgram && !tools.run("", List.of("test", "-c", "/dev/net/tun")).ok()) {
-            return new WireGuard(Engine.NONE, NO_TUN);
+            return new WireGuard(Implementation.NONE, NO_TUN);
         }
         return new WireGuard(
-                hasProgram ? Engine.PROGRAM : Engine.NONE,
-                "the kernel does not support WireGuard (%s)".formatted(why));
+                hasProgram ? Implementation.PROGRAM : Implementation.NONE,
+                "the kernel does not support WireGuard (%s)".formatted(reason));
     }
 
-    public boolean works() {
-        return engine == Engine.KERNEL || engine == Engine.PROGRAM;
+    public boolean isAvailable() {
+        return implementation == Implementation.KERNEL || implementation == Implementation.PROGRAM;
     }
 
     /** What to install; empty: nothing is missing. */
     public Optional<String> remedy() {
         return Optional.of(
-                        switch (why) {
+                        switch (reason) {
                             case NO_WG -> "Install the wireguard-tools package";
                             case NO_PERMISSION -> "Run as root. In Docker, add --cap-add NET_ADMIN";
                             case NO_TUN -> "Run modprobe tun. In Docker, add --device /dev/net/tun";
                             default ->
                                     "Use a kernel with WireGuard (Linux 5.6 or newer), or install wireguard-go";
                         })
-                .filter(_ -> !works());
+                .filter(_ -> !isAvailable());
     }
 }

@@ -22,10 +22,10 @@ class BackupChainTest {
         return new BackupDirectory(target.resolve("web-" + number));
     }
 
-    private Optional<String> save(int number, int keep) throws IOException {
+    private Optional<String> save(int number, int keepCount) throws IOException {
         var writer =
                 new TestBackups(target)
-                        .begin("web-" + number, TestBackups.history("a", "web1", "manual"), keep);
+                        .begin("web-" + number, TestBackups.context("a", "web1", "manual"), keepCount);
         writer.chooseParent();
         var warning = writer.verifyParent(_ -> {});
         writer.complete(512, _ -> {});
@@ -38,22 +38,22 @@ class BackupChainTest {
         var random = new Random(50);
         for (int number = 0; number < 60; number++) {
             assertThat(save(number, 4)).isEmpty();
-            var all = BackupDirectory.in(target);
+            var backups = BackupDirectory.listIn(target);
             if (number > 20 && random.nextInt(3) == 0) {
-                BackupChain.remove(all.get(random.nextInt(all.size())), RemovalGuard.NONE);
+                BackupChain.remove(backups.get(random.nextInt(backups.size())), RemovalGuard.NONE);
             }
-            assertThat(BackupDirectory.in(target))
-                    .allSatisfy(kept ->
-                            assertThat(Verification.of(kept, _ -> {}).problems()).isEmpty());
+            assertThat(BackupDirectory.listIn(target))
+                    .allSatisfy(backup ->
+                            assertThat(BackupVerification.of(backup, _ -> {}).problems()).isEmpty());
             if (number >= 3 && number <= 20) {
-                assertThat(all).hasSizeBetween(4, 7);
+                assertThat(backups).hasSizeBetween(4, 7);
                 assertThat(backup(number).parent().isPresent()).isEqualTo(number % 4 != 0);
             }
         }
     }
 
     @Test
-    void aRemovedBackupGoesWithTheLastOneThatNeedsIt() throws IOException {
+    void deletesRemovedParentOnlyWhenItsLastChildIsRemoved() throws IOException {
         save(1, 0);
         save(2, 0);
 
@@ -64,7 +64,7 @@ class BackupChainTest {
     }
 
     @Test
-    void aDamagedLinkIsNamedAndBeginsANewChain() throws IOException {
+    void reportsDamagedAncestorAndStartsNewChain() throws IOException {
         save(1, 0);
         save(2, 0);
         var image = backup(1).path().resolve("root.qcow2");
@@ -72,7 +72,7 @@ class BackupChainTest {
         bytes[500] = 1;
         Files.write(image, bytes);
 
-        assertThat(Verification.ofImage(backup(2).path().resolve("root.qcow2"), _ -> {}))
+        assertThat(BackupVerification.verifyImage(backup(2).path().resolve("root.qcow2"), _ -> {}))
                 .get()
                 .asString()
                 .contains("web-1");
@@ -81,36 +81,36 @@ class BackupChainTest {
     }
 
     @Test
-    void aVerificationReportsItsWaitAndThenTheDamage() throws IOException {
+    void verificationOutputShowsWaitReasonBeforeResult() throws IOException {
         save(1, 0);
         Files.writeString(backup(1).path().resolve("root.qcow2"), "x", StandardOpenOption.APPEND);
         var store =
-                new LocalBackups((_, whileWaiting, work) -> {
-                    whileWaiting.accept("disk copies");
-                    work.take();
+                new LocalBackupStore((_, waitListener, work) -> {
+                    waitListener.accept("disk copies");
+                    work.run();
                 });
 
-        var lines = new ByteArrayOutputStream();
+        var output = new ByteArrayOutputStream();
         try (var job = store.verify(backup(1).path().toString()).toCompletableFuture().join()) {
             for (var line = job.read(); line.length > 0; line = job.read()) {
-                lines.write(line);
+                output.write(line);
             }
         }
 
-        assertThat(lines.toByteArray())
+        assertThat(output.toByteArray())
                 .asString()
                 .containsSubsequence("disk copies", "web-1 is damaged");
     }
 
     @Test
-    void anUnreadableManifestDoesNotCostABackupItsParent() throws IOException {
+    void keepsParentOfBackupWithUnreadableManifest() throws IOException {
         save(1, 0);
         save(2, 0);
         Files.writeString(
                 backup(2).path().resolve("root.qcow2"),
                 "../web-1/root.qcow2",
                 StandardOpenOption.APPEND);
-        Files.writeString(backup(2).path().resolve(BackupDirectory.MANIFEST), "{");
+        Files.writeString(backup(2).path().resolve(BackupDirectory.MANIFEST_FILE), "{");
 
         save(3, 1);
         save(4, 1);
@@ -119,7 +119,7 @@ class BackupChainTest {
         assertThat(backup(1).path()).exists();
         assertThat(backup(3).path()).doesNotExist();
         assertThatThrownBy(() ->
-                        new LocalBackups()
+                        new LocalBackupStore()
                                 .remove(backup(2).path().toString())
                                 .toCompletableFuture()
                                 .join())
@@ -127,18 +127,18 @@ class BackupChainTest {
     }
 
     @Test
-    void aChainThatIsPinnedDuringABackupIsNotPruned() throws IOException {
+    void doesNotPruneChainPinnedDuringBackup() throws IOException {
         save(1, 0);
         save(2, 0);
         var writer =
                 new TestBackups(target)
-                        .begin("web-3", TestBackups.history("a", "web1", "manual"), 1);
+                        .begin("web-3", TestBackups.context("a", "web1", "manual"), 1);
         writer.complete(512, _ -> {});
 
         var pruned = writer.prune((_, removal) -> removal.run(Set.of(backup(2).path().toString())));
 
         assertThat(pruned.warnings()).singleElement().asString().contains("web-2", "still needs");
-        assertThat(BackupDirectory.in(target)).hasSize(3);
+        assertThat(BackupDirectory.listIn(target)).hasSize(3);
         assertThat(writer.prune(RemovalGuard.NONE).removed()).containsExactly("web-1", "web-2");
     }
 }

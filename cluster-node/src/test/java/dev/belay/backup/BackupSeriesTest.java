@@ -17,107 +17,107 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class BackupSeriesTest {
-    private static final BackupContext OURS = TestBackups.history("a", "web1", "daily");
+    private static final BackupContext CONTEXT = TestBackups.context("a", "web1", "daily");
 
     @TempDir private Path target;
     private TestBackups backups;
 
     @BeforeEach
-    void create() {
+    void setUp() {
         backups = new TestBackups(target);
     }
 
     @Test
-    void otherClustersVmsAndSeriesAreLeftAlone() throws IOException {
-        backups.save("cluster", TestBackups.history("b", "web1", "daily"), 0);
-        backups.save("namesake", TestBackups.history("a", "web0", "daily"), 0);
-        backups.save("manual", TestBackups.history("a", "web1", "manual"), 0);
-        backups.save("old", OURS, 0);
+    void keepsBackupsFromAnotherClusterOrVmOrSeries() throws IOException {
+        backups.save("cluster", TestBackups.context("b", "web1", "daily"), 0);
+        backups.save("namesake", TestBackups.context("a", "web0", "daily"), 0);
+        backups.save("manual", TestBackups.context("a", "web1", "manual"), 0);
+        backups.save("old", CONTEXT, 0);
 
-        assertThat(backups.save("new", OURS, 1).removed()).containsExactly("old");
+        assertThat(backups.save("new", CONTEXT, 1).removed()).containsExactly("old");
         assertThat(backups.names()).containsExactly("cluster", "manual", "namesake", "new");
     }
 
     @Test
-    void theSequenceDecidesWhenTheClockGoesBackOrStands() throws IOException {
+    void prunesBySequenceRegardlessOfTimestamps() throws IOException {
         for (var name : List.of("web-2099", "web-2030", "web-1970", "web-1970")) {
-            backups.save(name, OURS, 2);
+            backups.save(name, CONTEXT, 2);
         }
         assertThat(backups.names()).containsExactly("web-1970", "web-1970-2");
     }
 
     @Test
-    void aSlowBackupDoesNotRemoveOneThatBeganLater() throws IOException {
-        var slow = backups.begin("slow", OURS, 1);
-        backups.save("later", OURS, 1);
-        slow.complete(512, _ -> {});
-        assertThat(slow.prune(RemovalGuard.NONE).removed()).isEmpty();
+    void slowBackupDoesNotPruneLaterBackup() throws IOException {
+        var slowWriter = backups.begin("slow", CONTEXT, 1);
+        backups.save("later", CONTEXT, 1);
+        slowWriter.complete(512, _ -> {});
+        assertThat(slowWriter.prune(RemovalGuard.NONE).removed()).isEmpty();
     }
 
     @Test
-    void anIncompleteBackupDoesNotPushOutAGoodOne() throws IOException {
-        backups.save("good", OURS, 0);
-        backups.save("truncated", OURS, 0);
+    void truncatedBackupDoesNotCountTowardRetention() throws IOException {
+        backups.save("good", CONTEXT, 0);
+        backups.save("truncated", CONTEXT, 0);
         Files.writeString(target.resolve("truncated/root.qcow2"), "");
-        var pruned = backups.save("new", OURS, 2);
+        var pruned = backups.save("new", CONTEXT, 2);
         assertThat(pruned.removed()).isEmpty();
         assertThat(pruned.warnings()).singleElement().asString().contains("truncated is damaged");
     }
 
     @Test
-    void renamedExtendedAndNeededBackupsStay(@TempDir Path elsewhere) throws IOException {
+    void doesNotPruneRenamedOrModifiedOrProtectedBackups(@TempDir Path otherDirectory) throws IOException {
         for (var name : List.of("a", "b", "c")) {
-            backups.save(name, OURS, 0);
+            backups.save(name, CONTEXT, 0);
         }
         Files.move(target.resolve("a"), target.resolve("before-upgrade"));
         Files.writeString(target.resolve("b/notes.txt"), "mine");
-        var link = Files.createSymbolicLink(elsewhere.resolve("link"), target);
-        var pruned = backups.save("new", OURS, 1, link.resolve("c").toString(), "/not/here");
+        var link = Files.createSymbolicLink(otherDirectory.resolve("link"), target);
+        var pruned = backups.save("new", CONTEXT, 1, link.resolve("c").toString(), "/not/here");
         assertThat(backups.names()).containsExactly("b", "before-upgrade", "c", "new");
         assertThat(pruned.warnings()).hasSize(2);
     }
 
     @Test
-    void aBackupWithoutManifestGoesOnlyIfTheJournalListsIt() throws IOException {
+    void prunesBackupWithoutManifestOnlyIfJournalListsIt() throws IOException {
         for (var name : List.of("first", "a-second", "unknown")) {
-            backups.save(name, OURS, 0);
-            Files.delete(target.resolve(name).resolve(BackupDirectory.MANIFEST));
+            backups.save(name, CONTEXT, 0);
+            Files.delete(target.resolve(name).resolve(BackupDirectory.MANIFEST_FILE));
         }
-        var listed =
+        var context =
                 new BackupContext(
                         "a",
                         "web1",
-                        OURS.options(),
+                        CONTEXT.options(),
                         List.of(),
                         List.of("first", "a-second"),
                         List.of());
-        var pruned = backups.save("new", listed, 2);
+        var pruned = backups.save("new", context, 2);
         assertThat(pruned.removed()).containsExactly("first");
         assertThat(pruned.warnings()).singleElement().asString().contains("1 older");
     }
 
     @Test
-    void aRestoredVmContinuesItsSeriesAfterItsSourceIsGone() throws IOException {
-        backups.save("1", OURS, 0);
-        backups.save("2", OURS, 0);
-        var restored =
+    void restoredVmContinuesSeriesAfterSourceIsPruned() throws IOException {
+        backups.save("1", CONTEXT, 0);
+        backups.save("2", CONTEXT, 0);
+        var restoredContext =
                 new BackupContext(
                         "a",
                         "web2",
-                        OURS.options(),
+                        CONTEXT.options(),
                         List.of(target + "/1/root.qcow2"),
                         List.of(),
                         List.of());
-        assertThat(backups.save("3", restored, 2).removed()).containsExactly("1");
-        assertThat(backups.save("4", restored, 2).removed()).containsExactly("2");
+        assertThat(backups.save("3", restoredContext, 2).removed()).containsExactly("1");
+        assertThat(backups.save("4", restoredContext, 2).removed()).containsExactly("2");
     }
 
     @Test
-    void onlyOurOwnIdleUnfinishedBackupsAreRemoved() throws IOException {
-        backups.begin("ours", OURS, 0);
-        backups.begin("theirs", TestBackups.history("b", "web1", "daily"), 0);
-        backups.begin("cancelled", OURS, 0).discard();
-        var series = new BackupSeries(target, "web", OURS);
+    void removesOnlyAbandonedBackupsOfThisCluster() throws IOException {
+        backups.begin("ours", CONTEXT, 0);
+        backups.begin("theirs", TestBackups.context("b", "web1", "daily"), 0);
+        backups.begin("cancelled", CONTEXT, 0).discard();
+        var series = new BackupSeries(target, "web", CONTEXT);
         assertThat(series.removeAbandoned(Instant.now())).isEmpty();
         assertThat(series.removeAbandoned(Instant.now().plus(Duration.ofDays(1))))
                 .containsExactly("ours.unfinished");
@@ -125,55 +125,55 @@ class BackupSeriesTest {
     }
 
     @Test
-    void anyChangedBitOfTheDataIsFoundAndNoManifestBreaksTheCheck() throws IOException {
-        backups.save("b", OURS, 0);
+    void verificationDetectsBitFlipsAndToleratesCorruptManifest() throws IOException {
+        backups.save("b", CONTEXT, 0);
         var backup = new BackupDirectory(target.resolve("b"));
         var random = new Random(44);
         for (int round = 0; round < 300; round++) {
-            var file = backup.path().resolve(backup.files().get(round % 3));
-            var good = Files.readAllBytes(file);
-            var bad = good.clone();
-            bad[random.nextInt(bad.length)] ^= (byte) (1 << random.nextInt(8));
-            Files.write(file, bad);
-            var result = Verification.of(backup, _ -> {}).result();
+            var file = backup.path().resolve(backup.fileNames().get(round % 3));
+            var original = Files.readAllBytes(file);
+            var corrupted = original.clone();
+            corrupted[random.nextInt(corrupted.length)] ^= (byte) (1 << random.nextInt(8));
+            Files.write(file, corrupted);
+            var result = BackupVerification.of(backup, _ -> {}).result();
             assertThat(result)
                     .isIn(
-                            Verification.Integrity.DAMAGED,
-                            file.endsWith(BackupDirectory.MANIFEST)
-                                    ? Verification.Integrity.INTACT
-                                    : Verification.Integrity.DAMAGED);
-            Files.write(file, good);
+                            BackupVerification.Integrity.DAMAGED,
+                            file.endsWith(BackupDirectory.MANIFEST_FILE)
+                                    ? BackupVerification.Integrity.INTACT
+                                    : BackupVerification.Integrity.DAMAGED);
+            Files.write(file, original);
         }
-        assertThat(Verification.of(backup, _ -> {}).result())
-                .isEqualTo(Verification.Integrity.INTACT);
+        assertThat(BackupVerification.of(backup, _ -> {}).result())
+                .isEqualTo(BackupVerification.Integrity.INTACT);
         assertThat(backup.specification().orElseThrow().at("/disks/0/sizeMiB").asInt())
                 .isEqualTo(64);
     }
 
     @Test
-    void identicalBackupsOfAStoppedVmDoNotPushOutItsHistory() throws IOException {
-        var running = backups.begin("running", OURS, 0);
-        Files.writeString(running.image("root"), "other data", StandardOpenOption.APPEND);
-        running.complete(512, _ -> {});
+    void prunesDuplicateBackupsBeforeOlderDistinctBackups() throws IOException {
+        var writer = backups.begin("running", CONTEXT, 0);
+        Files.writeString(writer.imagePath("root"), "other data", StandardOpenOption.APPEND);
+        writer.complete(512, _ -> {});
         for (var day : List.of("fri", "sat", "sun")) {
-            backups.save(day, OURS, 2);
+            backups.save(day, CONTEXT, 2);
         }
         assertThat(backups.names()).containsExactly("running", "sun");
     }
 
     @Test
-    void aRestoredVmContinuesItsSeriesInEveryTarget(@TempDir Path offsite) throws IOException {
-        backups.save("old", OURS, 0);
-        new TestBackups(offsite).save("copy", OURS, 0);
-        var restored =
+    void restoredVmContinuesSeriesInEveryTarget(@TempDir Path offsite) throws IOException {
+        backups.save("old", CONTEXT, 0);
+        new TestBackups(offsite).save("copy", CONTEXT, 0);
+        var restoredContext =
                 new BackupContext(
                         "a",
                         "web2",
-                        OURS.options(),
+                        CONTEXT.options(),
                         List.of(offsite + "/copy/root.qcow2"),
                         List.of(),
                         List.of());
 
-        assertThat(backups.save("new", restored, 1).removed()).containsExactly("old");
+        assertThat(backups.save("new", restoredContext, 1).removed()).containsExactly("old");
     }
 }

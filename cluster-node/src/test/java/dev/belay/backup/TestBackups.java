@@ -1,6 +1,6 @@
 package dev.belay.backup;
 
-import dev.belay.decision.backup.BackupOrder;
+import dev.belay.decision.backup.BackupParameters;
 import dev.belay.model.BackupContext;
 import dev.belay.model.BackupOptions;
 import dev.belay.replica.RemovalGuard;
@@ -19,35 +19,35 @@ public record TestBackups(Path target) {
             {"name": "web", "memoryMiB": 64, "disks": [{"name": "root", "kind": "MIRRORED", "image": "root.qcow2", "format": "qcow2", "sizeMiB": 0}]}
             """;
 
-    public static BackupContext history(String cluster, String vmId, String series) {
+    public static BackupContext context(String cluster, String vmId, String series) {
         return new BackupContext(
                 cluster, vmId, new BackupOptions(series, false), List.of(), List.of(), List.of());
     }
 
-    public BackupWriter begin(String name, BackupContext history, int keep, String... needed)
+    public BackupWriter begin(String name, BackupContext context, int keepCount, String... protectedDirectories)
             throws IOException {
         var writer =
                 new BackupWriter(
                         "web",
-                        new BackupOrder(
-                                target.resolve(name).toString(), SPEC, keep, Set.of(needed)),
-                        Optional.of(history));
+                        new BackupParameters(
+                                target.resolve(name).toString(), SPEC, keepCount, Set.of(protectedDirectories)),
+                        Optional.of(context));
         writer.assignSequence();
         Files.write(
-                writer.image("root"),
+                writer.imagePath("root"),
                 ByteBuffer.allocate(512).putInt(0x514649fb).putLong(24, 64 << 20).array());
         return writer;
     }
 
-    public BackupSeries.Pruned save(String name, BackupContext history, int keep, String... needed)
+    public BackupSeries.PruneResult save(String name, BackupContext context, int keepCount, String... protectedDirectories)
             throws IOException {
-        var writer = begin(name, history, keep, needed);
-        writer.removeAbandoned();
+        var writer = begin(name, context, keepCount, protectedDirectories);
+        writer.removeAbandonedBackups();
         writer.complete(512, _ -> {});
         return writer.prune(RemovalGuard.NONE);
     }
 
     public List<String> names() throws IOException {
-        return new BackupDirectory(target).files();
+        return new BackupDirectory(target).fileNames();
     }
 }

@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.backup.TestBackups;
 import dev.belay.cli.access.LoginCommand;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.cluster.Outlook;
+import dev.belay.decision.cluster.ProgressEstimates;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.TestNode;
 import dev.belay.model.Epoch;
@@ -47,30 +47,30 @@ import picocli.CommandLine.Command;
 @Timeout(300)
 class CliTest {
     private final TestNode node = new TestNode();
-    private final Socket closed = new Socket();
+    private final Socket boundSocket = new Socket();
     private final StringWriter out = new StringWriter();
     private final StringWriter err = new StringWriter();
 
-    @TempDir Path folder;
-    private String spec = "";
+    @TempDir Path directory;
+    private String specFile = "";
 
     @Command(name = "belay", mixinStandardHelpOptions = true, scope = CommandLine.ScopeType.INHERIT)
-    private static final class Root {}
+    private static final class RootCommand {}
 
     @BeforeEach
     void writeSpec() throws IOException {
-        spec = Files.writeString(folder.resolve("web.json"), TestNode.spec("web")).toString();
+        specFile = Files.writeString(directory.resolve("web.json"), TestNode.spec("web")).toString();
     }
 
     @AfterEach
     void close() throws IOException {
         node.close();
-        closed.close();
+        boundSocket.close();
     }
 
     @Test
-    void aVmIsCreatedAndShown() {
-        assertThat(belay("vm create -f " + spec)).isZero();
+    void createsAndShowsVm() {
+        assertThat(belay("vm create -f " + specFile)).isZero();
         assertThat(out()).startsWith("web: ");
         assertThat(belay("vm list")).isZero();
         assertThat(out())
@@ -83,10 +83,10 @@ class CliTest {
     }
 
     @Test
-    void yamlFilesAreTakenToo() throws IOException {
+    void acceptsYamlFile() throws IOException {
         var yaml =
                 Files.writeString(
-                        folder.resolve("db.yaml"),
+                        directory.resolve("db.yaml"),
                         "name: db\nmemoryMiB: 64\nkernel: /k\ninitrd: /i\n");
 
         assertThat(belay("vm create --no-start --wait -f " + yaml)).isZero();
@@ -94,38 +94,38 @@ class CliTest {
     }
 
     @Test
-    void aFileMayHaveSeveralVms() throws IOException {
-        var vm = "name: %s\nmemoryMiB: 64\nkernel: /k\ninitrd: /i\n";
-        var both =
+    void createsSeveralVmsFromOneFile() throws IOException {
+        var specTemplate = "name: %s\nmemoryMiB: 64\nkernel: /k\ninitrd: /i\n";
+        var multiVmFile =
                 Files.writeString(
-                        folder.resolve("Büro.yaml"),
-                        vm.formatted("db") + "---\n" + vm.formatted("shop"));
+                        directory.resolve("Büro.yaml"),
+                        specTemplate.formatted("db") + "---\n" + specTemplate.formatted("shop"));
 
-        assertThat(belay("vm create --wait -f " + both)).isZero();
+        assertThat(belay("vm create --wait -f " + multiVmFile)).isZero();
         assertThat(out()).contains("db: Running", "shop: Running");
-        assertThat(belay("vm create -f " + both)).isEqualTo(1);
+        assertThat(belay("vm create -f " + multiVmFile)).isEqualTo(1);
         assertThat(err()).contains("VM 'db'", "exists", "same specification");
-        assertThat(belay("vm create --if-missing --json -f " + both)).isZero();
+        assertThat(belay("vm create --if-missing --json -f " + multiVmFile)).isZero();
         assertThat(out()).startsWith("[{\"name\":\"db\"");
     }
 
     @Test
-    void aScriptMayCreateAVmAgain() throws IOException {
-        assertThat(belay("vm create --if-missing -f " + spec)).isZero();
-        assertThat(belay("vm create --if-missing --wait -f " + spec)).isZero();
+    void ifMissingOptionMakesCreateIdempotent() throws IOException {
+        assertThat(belay("vm create --if-missing -f " + specFile)).isZero();
+        assertThat(belay("vm create --if-missing --wait -f " + specFile)).isZero();
         assertThat(out()).startsWith("web: Running");
 
-        Files.writeString(Path.of(spec), TestNode.spec("web").replace("128", "256"));
-        assertThat(belay("vm create --if-missing -f " + spec)).isEqualTo(1);
+        Files.writeString(Path.of(specFile), TestNode.spec("web").replace("128", "256"));
+        assertThat(belay("vm create --if-missing -f " + specFile)).isEqualTo(1);
         assertThat(err()).contains("memoryMiB is 128", "256");
     }
 
     @ParameterizedTest
     @ValueSource(
             strings = {"vms", "vms/web", "vms/web/failovers", "servers", "servers/alpha", "events"})
-    void jsonIsTheApisOwn(String path) throws Exception {
-        belay("vm create -f " + spec);
-        var words =
+    void jsonOutputEqualsApiResponse(String path) throws Exception {
+        belay("vm create -f " + specFile);
+        var args =
                 switch (path) {
                     case "vms" -> "vm list";
                     case "vms/web" -> "vm show web";
@@ -135,13 +135,13 @@ class CliTest {
                     default -> "events";
                 };
 
-        assertThat(belay(words + " --json")).isZero();
-        assertThat(out()).isEqualTo(raw(path) + System.lineSeparator());
+        assertThat(belay(args + " --json")).isZero();
+        assertThat(out()).isEqualTo(fetchBody(path) + System.lineSeparator());
     }
 
     @Test
-    void whetherSomebodyHasToActIsSaidAndToldByTheExitCode() {
-        belay("vm create -f " + spec);
+    void statusExitsWith1WhenActionIsNeeded() {
+        belay("vm create -f " + specFile);
 
         assertThat(belay("status")).as("a server never joined").isEqualTo(1);
         assertThat(out())
@@ -153,8 +153,8 @@ class CliTest {
     }
 
     @Test
-    void whatWouldHappenIsSaid() {
-        belay("vm create -f " + spec);
+    void whatIfPrintsForecast() {
+        belay("vm create -f " + specFile);
 
         assertThat(belay("what-if alpha")).isZero();
         assertThat(out())
@@ -168,8 +168,8 @@ class CliTest {
     }
 
     @Test
-    void aDrillEndsWithForecastAndMeasurement() {
-        belay("vm create -f " + spec);
+    void drillPrintsForecastAndMeasurement() {
+        belay("vm create -f " + specFile);
 
         assertThat(belay("drill alpha")).isZero();
         assertThat(out())
@@ -180,115 +180,115 @@ class CliTest {
     }
 
     @Test
-    void aBackupThatIsCutOffOrOfANewerVersionIsRefusedWithTheRemedy() throws IOException {
-        var file = folder.resolve("vm.json");
-        var whole = TestNode.spec("web");
-        for (var damaged : List.of("", whole.substring(0, 30))) {
-            Files.writeString(file, damaged);
-            assertThat(belay("vm restore " + folder)).isEqualTo(1);
+    void rejectsBackupThatIsTruncatedOrFromNewerRelease() throws IOException {
+        var file = directory.resolve("vm.json");
+        var completeSpec = TestNode.spec("web");
+        for (var damagedSpec : List.of("", completeSpec.substring(0, 30))) {
+            Files.writeString(file, damagedSpec);
+            assertThat(belay("vm restore " + directory)).isEqualTo(1);
             assertThat(err()).contains("The backup is damaged");
         }
-        for (var newer : List.of("{\"gpu\": true,", "{\"firmware\": \"coreboot\",")) {
-            Files.writeString(file, newer + whole.substring(1));
-            assertThat(belay("vm restore " + folder)).isEqualTo(1);
+        for (var newerField : List.of("{\"gpu\": true,", "{\"firmware\": \"coreboot\",")) {
+            Files.writeString(file, newerField + completeSpec.substring(1));
+            assertThat(belay("vm restore " + directory)).isEqualTo(1);
             assertThat(err()).contains("newer version", "update Belay");
         }
-        Files.writeString(file, whole);
-        assertThat(belay("vm restore " + folder)).isZero();
+        Files.writeString(file, completeSpec);
+        assertThat(belay("vm restore " + directory)).isZero();
     }
 
     @Test
-    void aMediumThatIsGoneKeepsNoBackupFromBeingRestored() throws IOException {
+    void restoresBackupWhoseIsoIsMissing() throws IOException {
         Files.writeString(
-                folder.resolve("vm.json"),
+                directory.resolve("vm.json"),
                 "{\"cdroms\": [{\"name\": \"cd\", \"image\": \"drivers\"}],"
                         + TestNode.spec("web").substring(1));
 
-        assertThat(belay("vm restore " + folder)).isZero();
+        assertThat(belay("vm restore " + directory)).isZero();
         assertThat(err()).contains("WARNING", "empty CD drives", "drivers");
     }
 
     @Test
-    void aDamagedBackupReplacesNothingAndTheLastGoodOneIsNamed() throws IOException {
-        var backups = new TestBackups(folder);
+    void rejectsDamagedBackupAndSuggestsLastIntactBackup() throws IOException {
+        var backups = new TestBackups(directory);
         for (var name : List.of("old", "good", "bad")) {
-            backups.save(name, TestBackups.history("a", "1", "daily"), 0);
+            backups.save(name, TestBackups.context("a", "1", "daily"), 0);
         }
-        backups.save("foreign", TestBackups.history("b", "2", "daily"), 0);
-        Files.write(folder.resolve("bad/root.qcow2"), new byte[512]);
-        belay("vm create -f " + spec);
+        backups.save("foreign", TestBackups.context("b", "2", "daily"), 0);
+        Files.write(directory.resolve("bad/root.qcow2"), new byte[512]);
+        belay("vm create -f " + specFile);
 
-        assertThat(belay("vm restore %s/bad --replace".formatted(folder))).isEqualTo(1);
-        assertThat(err()).contains("root.qcow2 does not match", folder + "/good");
-        assertThat(belay("vm restore %s/good".formatted(folder))).isEqualTo(1);
+        assertThat(belay("vm restore %s/bad --replace".formatted(directory))).isEqualTo(1);
+        assertThat(err()).contains("root.qcow2 does not match", directory + "/good");
+        assertThat(belay("vm restore %s/good".formatted(directory))).isEqualTo(1);
         assertThat(err()).contains("exists", "--replace");
-        assertThat(belay("vm backup verify " + folder)).isEqualTo(1);
+        assertThat(belay("vm backup verify " + directory)).isEqualTo(1);
         assertThat(out()).contains("bad: damaged", "good: intact");
-        assertThat(belay("vm backup verify %s/good".formatted(folder))).isZero();
-        Files.delete(folder.resolve("old/backup.json"));
-        assertThat(belay("vm backup verify %s/old".formatted(folder))).isEqualTo(3);
-        assertThat(belay("vm restore %s/good --replace --json".formatted(folder))).isZero();
+        assertThat(belay("vm backup verify %s/good".formatted(directory))).isZero();
+        Files.delete(directory.resolve("old/backup.json"));
+        assertThat(belay("vm backup verify %s/old".formatted(directory))).isEqualTo(3);
+        assertThat(belay("vm restore %s/good --replace --json".formatted(directory))).isZero();
         assertThat(out()).contains("/good/root.qcow2");
     }
 
     @Test
-    void verifyReportsABackupThatLostAllItsFiles() throws IOException {
-        new TestBackups(folder).save("good", TestBackups.history("a", "1", "daily"), 0);
-        Files.createDirectory(folder.resolve("notes"));
-        Files.copy(folder.resolve("good/vm.json"), folder.resolve("vm.json"));
-        assertThat(belay("vm backup verify " + folder)).isZero();
+    void verifyReportsEmptyBackupDirectoryAsDamaged() throws IOException {
+        new TestBackups(directory).save("good", TestBackups.context("a", "1", "daily"), 0);
+        Files.createDirectory(directory.resolve("notes"));
+        Files.copy(directory.resolve("good/vm.json"), directory.resolve("vm.json"));
+        assertThat(belay("vm backup verify " + directory)).isZero();
 
-        Files.createDirectory(folder.resolve("web-20261223-031500"));
-        assertThat(belay("vm backup verify " + folder)).isEqualTo(1);
+        Files.createDirectory(directory.resolve("web-20261223-031500"));
+        assertThat(belay("vm backup verify " + directory)).isEqualTo(1);
         assertThat(out()).contains("web-20261223-031500: damaged");
-        assertThat(belay("vm restore %s/web-20261223-031500".formatted(folder))).isEqualTo(1);
-        assertThat(err()).contains(folder + "/good");
+        assertThat(belay("vm restore %s/web-20261223-031500".formatted(directory))).isEqualTo(1);
+        assertThat(err()).contains(directory + "/good");
     }
 
     @Test
-    void aVmIsNotReplacedByAnotherClustersDataOrAnEmptyDisk() throws IOException {
-        var backups = new TestBackups(folder);
-        backups.save("ours", TestBackups.history("a", "1", "daily"), 0);
-        backups.save("foreign", TestBackups.history("b", "2", "daily"), 0);
-        var edited =
+    void replaceRejectsBackupOfAnotherClusterAndSpecWithEmptyDisk() throws IOException {
+        var backups = new TestBackups(directory);
+        backups.save("ours", TestBackups.context("a", "1", "daily"), 0);
+        backups.save("foreign", TestBackups.context("b", "2", "daily"), 0);
+        var editedSpec =
                 Files.writeString(
-                        folder.resolve("edited.json"),
+                        directory.resolve("edited.json"),
 """
 {"name": "web", "memoryMiB": 64, "disks": [{"name": "root", "kind": "MIRRORED", "sizeMiB": 64}]}
 """);
-        belay("vm create -f " + spec);
+        belay("vm create -f " + specFile);
 
-        assertThat(belay("vm restore --replace %s/foreign".formatted(folder))).isEqualTo(1);
+        assertThat(belay("vm restore --replace %s/foreign".formatted(directory))).isEqualTo(1);
         assertThat(err()).contains("another cluster", "vm delete web");
-        assertThat(belay("vm restore --replace %s/ours -f %s".formatted(folder, edited)))
+        assertThat(belay("vm restore --replace %s/ours -f %s".formatted(directory, editedSpec)))
                 .isEqualTo(1);
         assertThat(err()).contains("root.qcow2", "Nothing was changed");
     }
 
     @Test
-    void aBackupThatCannotBeRestoredHereReplacesNothing() throws IOException {
+    void keepsVmWhenBackupCannotBeRestored() throws IOException {
         Files.writeString(
-                folder.resolve("vm.json"),
+                directory.resolve("vm.json"),
                 """
                 {"name": "web", "memoryMiB": 64, "disks": [{"name": "os", "kind": "EPHEMERAL", "path": "debian"}]}
                 """);
-        belay("vm create -f " + spec);
+        belay("vm create -f " + specFile);
 
-        assertThat(belay("vm restore --replace " + folder)).isEqualTo(1);
+        assertThat(belay("vm restore --replace " + directory)).isEqualTo(1);
         assertThat(err()).contains("--as debian", "vm.json");
         assertThat(belay("vm show web")).isZero();
     }
 
     @Test
-    void noBackupsArePlannedThatCanNeverBeMade() {
-        belay("vm create -f " + spec);
+    void rejectsBackupScheduleWhenVmHasNoMirroredDisk() {
+        belay("vm create -f " + specFile);
 
         assertThat(belay("vm backup web --to /backup --every day")).isEqualTo(1);
         assertThat(err()).contains("no mirrored disk");
     }
 
     @Test
-    void monthlyDrillsArePlannedAndEnded() {
+    void schedulesAndCancelsMonthlyDrills() {
         assertThat(belay("drill")).isZero();
         assertThat(out()).startsWith("No drills");
         assertThat(belay("drill --every month")).isEqualTo(2);
@@ -302,13 +302,13 @@ class CliTest {
     }
 
     @Test
-    void dailyBackupsArePlannedShownAndEnded() throws IOException {
+    void managesDailyBackupSchedule() throws IOException {
         assertThat(belay("vm backup web --to /backup --every day")).isEqualTo(1);
-        var mirrored =
+        var mirroredSpec =
                 Files.writeString(
-                        folder.resolve("mirrored.yaml"),
+                        directory.resolve("mirrored.yaml"),
                         "{name: web, memoryMiB: 64, disks: [{name: root, kind: mirrored, sizeMiB: 64}]}");
-        assertThat(belay("vm create -f " + mirrored)).isZero();
+        assertThat(belay("vm create -f " + mirroredSpec)).isZero();
         assertThat(belay("vm backup web --every day")).isEqualTo(2);
         assertThat(belay("vm backup web --to /backup --every week")).isEqualTo(2);
         assertThat(belay("vm backup web --to /backup --at 04:00")).isEqualTo(2);
@@ -325,8 +325,8 @@ class CliTest {
     }
 
     @Test
-    void aVmIsStoppedStartedAndDeleted() {
-        belay("vm create -f " + spec);
+    void managesVmLifecycle() {
+        belay("vm create -f " + specFile);
         assertThat(belay("vm stop web --kill --wait")).isZero();
         assertThat(out()).startsWith("web: Stopped");
         assertThat(belay("vm start web --wait --json")).isZero();
@@ -344,10 +344,10 @@ class CliTest {
     }
 
     @Test
-    void allVmsAreStoppedAndStartedAtOnce() throws IOException {
-        var other = Files.writeString(folder.resolve("mail.json"), TestNode.spec("mail"));
-        belay("vm create -f " + spec);
-        belay("vm create -f " + other);
+    void stopsAndStartsAllVms() throws IOException {
+        var mailSpec = Files.writeString(directory.resolve("mail.json"), TestNode.spec("mail"));
+        belay("vm create -f " + specFile);
+        belay("vm create -f " + mailSpec);
 
         assertThat(belay("vm stop --all --kill --wait")).isZero();
         assertThat(out()).contains("web: Stopped", "mail: Stopped");
@@ -357,11 +357,11 @@ class CliTest {
     }
 
     @Test
-    void aVmIsChanged() throws IOException {
-        belay("vm create --no-start -f " + spec);
+    void changesVm() throws IOException {
+        belay("vm create --no-start -f " + specFile);
         assertThat(belay("vm change web --memory 256 --cpus 2 --json")).isZero();
         assertThat(out()).contains("\"memoryMiB\":256", "\"cpus\":2");
-        var file = Files.writeString(folder.resolve("new.json"), TestNode.spec("web"));
+        var file = Files.writeString(directory.resolve("new.json"), TestNode.spec("web"));
         assertThat(belay("vm change --json -f " + file)).isZero();
         assertThat(out()).contains("\"memoryMiB\":128", "\"cpus\":1");
         assertThat(belay("vm change web")).isEqualTo(2);
@@ -369,7 +369,7 @@ class CliTest {
     }
 
     @Test
-    void oldDisksAreListedAndGoneOnWith() {
+    void diskCommandsReportThatNoOrphanedDisksExist() {
         assertThat(belay("vm disks")).isZero();
         assertThat(out()).contains("No matching disk files");
         assertThat(err()).contains("Server beta is not responding");
@@ -377,33 +377,33 @@ class CliTest {
         assertThat(out()).contains("Nothing to remove");
         assertThat(belay("vm disks web --remove")).isZero();
         assertThat(out()).contains("Nothing to remove");
-        assertThat(belay("vm create --with-old-disks -f " + spec)).isEqualTo(1);
+        assertThat(belay("vm create --with-old-disks -f " + specFile)).isEqualTo(1);
         assertThat(err()).contains("No orphaned disks", "'web'");
-        assertThat(belay("vm create --with-old-disks " + spec)).isEqualTo(2);
+        assertThat(belay("vm create --with-old-disks " + specFile)).isEqualTo(2);
         assertThat(err()).contains("-f before");
     }
 
     @Test
-    void theListTellsOfAGuestThatRunsAndIsNotWell() {
-        belay("vm create -f " + spec);
+    void listShowsUnhealthyGuest() {
+        belay("vm create -f " + specFile);
         var web = new VmName("web");
-        var right = ((VmState.Running) node.admin.vms().getFirst()).right();
-        node.admin.tell(
-                web, new VmInput.TroubleSeen(right, Optional.of("its guest's kernel panics")));
+        var runRight = ((VmState.Running) node.cluster.vms().getFirst()).runRight();
+        node.cluster.tell(
+                web, new VmInput.GuestHealthReported(runRight, Optional.of("its guest's kernel panics")));
 
         assertThat(belay("vm list")).isZero();
         assertThat(out()).contains("web: its guest's kernel panics");
     }
 
     @Test
-    void theListTellsWhoseTurnItIsToStart() {
-        node.admin.serversObey = false;
-        belay("vm create -f " + spec);
+    void listShowsStartQueuePosition() {
+        node.cluster.executesActions = false;
+        belay("vm create -f " + specFile);
         var web = new VmName("web");
-        node.admin.outlook = new Outlook(Map.of(web, 3), Map.of());
+        node.cluster.progressEstimates = new ProgressEstimates(Map.of(web, 3), Map.of());
         assertThat(belay("vm list")).isZero();
         assertThat(out()).doesNotContain("no. 3");
-        node.admin.tell(
+        node.cluster.tell(
                 web,
                 new VmInput.Reserved(new ServerName("alpha"), new Incarnation(1), new Epoch(1)));
 
@@ -413,9 +413,9 @@ class CliTest {
 
     /** Whoever backs one up must not get another VM's. */
     @Test
-    void disksOfOneVmAreItsOwnInJsonToo() {
+    void jsonDiskListIsFilteredByVm() {
         for (var vm : List.of("web", "mail")) {
-            node.admin.files.add(
+            node.cluster.diskFiles.add(
                     new DiskFile(
                             new VmName(vm),
                             "data",
@@ -432,13 +432,13 @@ class CliTest {
     }
 
     @Test
-    void aVmIsRaisedSwitchedOverAndLowered() {
-        belay("vm create -f " + spec);
+    void switchoverWorksAtLevelSystemButNotAtLevelRestart() {
+        belay("vm create -f " + specFile);
 
         assertThat(belay("vm protect web --level system --wait")).isZero();
         assertThat(out()).startsWith("web: Lockstep");
         assertThat(belay("vm switchover web")).isZero();
-        node.admin.tell(new VmName("web"), new VmInput.BackOffOver(new Epoch(2)));
+        node.cluster.tell(new VmName("web"), new VmInput.BackOffElapsed(new Epoch(2)));
         assertThat(belay("vm list")).isZero();
         assertThat(out()).contains("SYSTEM  RUNNING  Lockstep", "beta     alpha");
         assertThat(belay("vm protect web --level restart --wait")).isZero();
@@ -453,8 +453,8 @@ class CliTest {
 
     /** Waiting for it to run would be in vain. */
     @Test
-    void aLevelOfAStoppedVmIsNotWaitedFor() {
-        belay("vm create --no-start -f " + spec);
+    void protectDoesNotWaitForStoppedVm() {
+        belay("vm create --no-start -f " + specFile);
 
         assertThat(belay("vm protect web --level system --wait")).isZero();
         assertThat(out()).startsWith("web: Stopped");
@@ -463,17 +463,17 @@ class CliTest {
     }
 
     @Test
-    void whatIsWaitedForInVainIsCalledByItsName() {
-        belay("vm create -f " + spec);
-        node.admin.serversObey = false;
+    void timeoutErrorIncludesExpectedState() {
+        belay("vm create -f " + specFile);
+        node.cluster.executesActions = false;
 
         assertThat(belay("vm protect web --level system --wait --timeout 1")).isEqualTo(1);
         assertThat(err()).contains("'web'", "Lockstep within 1 s", "is Running");
     }
 
     @Test
-    void aSwitchoverThatIsWaitedForEndsWhereTheVmRuns() {
-        belay("vm create -f " + spec);
+    void switchoverWaitsUntilVmRunsOnNewServer() {
+        belay("vm create -f " + specFile);
         belay("vm protect web --level system --wait");
 
         assertThat(belay("vm switchover web --wait")).isZero();
@@ -481,10 +481,10 @@ class CliTest {
     }
 
     @Test
-    void waitingTellsProgressAndEndsInTime() {
-        node.admin.serversObey = false;
+    void waitOptionPrintsProgressAndTimesOut() {
+        node.cluster.executesActions = false;
 
-        assertThat(belay("vm create --wait --timeout 1 -f " + spec)).isEqualTo(1);
+        assertThat(belay("vm create --wait --timeout 1 -f " + specFile)).isEqualTo(1);
         assertThat(out()).isEmpty();
         assertThat(err())
                 .contains(
@@ -494,9 +494,9 @@ class CliTest {
     }
 
     @Test
-    void aFailoverIsToldAsATimeline() {
-        belay("vm create -f " + spec);
-        node.admin.loseAlpha(new VmName("web"));
+    void printsFailoverTimeline() {
+        belay("vm create -f " + specFile);
+        node.cluster.failOverFromAlpha(new VmName("web"));
 
         assertThat(belay("vm failovers web")).isZero();
         assertThat(out())
@@ -507,7 +507,7 @@ class CliTest {
     }
 
     @Test
-    void serversAreListed() {
+    void listsServers() {
         assertThat(belay("server list")).isZero();
         assertThat(out())
                 .contains("INCARNATION  MEMORY MiB  RESERVED MiB  QEMU ")
@@ -517,18 +517,18 @@ class CliTest {
     }
 
     @Test
-    void whatWillHarmAVmIsToldWhenItIsCreated() {
-        node.admin.warnings = List.of("Its bridge 'br0' has STP on");
+    void createPrintsServerWarnings() {
+        node.cluster.eligibilityWarnings = List.of("Its bridge 'br0' has STP on");
 
-        assertThat(belay("vm create --wait -f " + spec)).isZero();
+        assertThat(belay("vm create --wait -f " + specFile)).isZero();
 
         assertThat(err()).startsWith("WARNING: alpha, beta: Its bridge 'br0' has STP on.");
         assertThat(out()).startsWith("web: ");
     }
 
     @Test
-    void clocksThatDifferAreToldOf() {
-        node.admin.witnessAhead = Optional.of(Duration.ofMillis(-90_400));
+    void warnsAboutClockSkew() {
+        node.cluster.witnessClockOffset = Optional.of(Duration.ofMillis(-90_400));
 
         assertThat(belay("server list")).isZero();
         assertThat(out()).startsWith("CLOCKS DIFFER: ").contains("gamma is 90 s behind", "NAME ");
@@ -537,8 +537,8 @@ class CliTest {
     }
 
     @Test
-    void whoseApiIsOpenToAllIsToldOf() {
-        node.admin.witnessOpen = Optional.of(true);
+    void warnsAboutApiWithoutAuthentication() {
+        node.cluster.witnessApiUnauthenticated = Optional.of(true);
 
         assertThat(belay("server list")).isZero();
         assertThat(out())
@@ -547,8 +547,8 @@ class CliTest {
     }
 
     @Test
-    void aSickServerIsToldOf() {
-        node.admin.sickenAlpha();
+    void showsUnhealthyServer() {
+        node.cluster.failAlphaUplink();
 
         assertThat(belay("server list")).isZero();
         assertThat(out()).containsPattern("alpha +server +up +FAILED");
@@ -557,8 +557,8 @@ class CliTest {
     }
 
     @Test
-    void eventsAreListedFromAnyPlace() {
-        belay("vm create -f " + spec);
+    void listsEventsByOffsetOrName() {
+        belay("vm create -f " + specFile);
 
         assertThat(belay("events")).isZero();
         assertThat(out()).startsWith("     1  2026-11-01T12:00:00.100Z  vm web  VmCreated");
@@ -571,30 +571,30 @@ class CliTest {
     }
 
     @Test
-    void followingGoesOn() {
-        var follower = new StringWriter();
-        var thread = Thread.ofVirtual().start(() -> run(follower, "events --follow --json"));
-        belay("vm create -f " + spec);
+    void followOptionPrintsNewEvents() {
+        var followOutput = new StringWriter();
+        var thread = Thread.ofVirtual().start(() -> run(followOutput, "events --follow --json"));
+        belay("vm create -f " + specFile);
 
         Awaitility.await()
                 .atMost(Duration.ofSeconds(60))
-                .until(() -> follower.toString().contains("VmStarted"));
-        assertThat(follower.toString().lines().findFirst().orElse("")).startsWith("{\"offset\":1,");
+                .until(() -> followOutput.toString().contains("VmStarted"));
+        assertThat(followOutput.toString().lines().findFirst().orElse("")).startsWith("{\"offset\":1,");
         thread.interrupt();
     }
 
     @Test
-    void whatTheApiRefusesIsToldWithWhatToDo() throws IOException {
-        var bad =
+    void printsValidationErrorsWithHint() throws IOException {
+        var invalidSpec =
                 Files.writeString(
-                        folder.resolve("bad.yaml"), "name: Web\nmemoryMiB: -5\nimage: x\n");
+                        directory.resolve("bad.yaml"), "name: Web\nmemoryMiB: -5\nimage: x\n");
 
-        assertThat(belay("vm create -f " + bad)).isEqualTo(1);
+        assertThat(belay("vm create -f " + invalidSpec)).isEqualTo(1);
         assertThat(out()).isEmpty();
         assertThat(err())
                 .startsWith("belay: name: ")
                 .contains("memoryMiB: ", "image: unknown field", "Correct these fields");
-        assertThat(belay("vm create -f " + folder.resolve("none.yaml"))).isEqualTo(1);
+        assertThat(belay("vm create -f " + directory.resolve("none.yaml"))).isEqualTo(1);
         assertThat(err()).contains("not found", "none.yaml");
     }
 
@@ -616,23 +616,23 @@ class CliTest {
                 "vm list --api http://127.0.0.1:1 --lab x",
                 "vm list --lab ../etc"
             })
-    void wrongUsageEndsWith2(String words) {
-        assertThat(belay(words)).isEqualTo(2);
+    void usageErrorExitsWith2(String args) {
+        assertThat(belay(args)).isEqualTo(2);
         assertThat(out()).isEmpty();
         assertThat(err()).isNotBlank();
     }
 
     @Test
-    void anUnreachableNodeIsToldWithWhatToDo() throws IOException {
-        var closed = "http://127.0.0.1:" + closedPort();
+    void reportsUnreachableNodeWithHint() throws IOException {
+        var closedUrl = "http://127.0.0.1:" + closedPort();
 
-        assertThat(belay("vm list --api " + closed)).isEqualTo(1);
-        assertThat(err()).contains("Tried: " + closed, "refused", "--api", "BELAY_API", "--lab");
+        assertThat(belay("vm list --api " + closedUrl)).isEqualTo(1);
+        assertThat(err()).contains("Tried: " + closedUrl, "refused", "--api", "BELAY_API", "--lab");
     }
 
     @Test
-    void aLabsNodesAreTriedInTurn() throws IOException {
-        Files.createDirectories(folder.resolve("small"));
+    void triesLabNodesInOrder() throws IOException {
+        Files.createDirectories(directory.resolve("small"));
         var lab =
                 Map.of(
                         "nodes",
@@ -640,12 +640,12 @@ class CliTest {
                                 Map.of("name", "a", "api", "http://127.0.0.1:" + closedPort()),
                                 Map.of("name", "b", "api", node.uri().toString())));
         Files.writeString(
-                folder.resolve("small/lab.json"), new ObjectMapper().writeValueAsString(lab));
+                directory.resolve("small/lab.json"), new ObjectMapper().writeValueAsString(lab));
 
         assertThat(belay("server --lab small list")).isZero();
         assertThat(belay("vm list --lab small")).isZero();
         assertThat(out()).contains("belay vm --lab small create -f <file>");
-        assertThat(belay("vm create --lab small -f " + spec)).isZero();
+        assertThat(belay("vm create --lab small -f " + specFile)).isZero();
         assertThat(belay("vm list --name small")).as("as of a lab").isZero();
         belay("vm stop web --lab small --kill --wait");
         assertThat(belay("vm show web --lab small --json")).isZero();
@@ -664,41 +664,41 @@ class CliTest {
                 "server list",
                 "server show alpha"
             })
-    void whatANodeOnlyLastKnewIsCalledSo(String words) {
-        belay("vm create -f " + spec);
-        assertThat(belay(words)).isZero();
-        var current = out();
+    void marksStaleResponseAsNotCurrent(String args) {
+        belay("vm create -f " + specFile);
+        assertThat(belay(args)).isZero();
+        var currentOutput = out();
         assertThat(err()).isEmpty();
-        node.admin.cutOff = true;
+        node.cluster.isPartitioned = true;
 
-        assertThat(belay(words)).isZero();
+        assertThat(belay(args)).isZero();
         assertThat(err()).startsWith("NOT CURRENT: ").contains("last known", "belay server list");
         assertThat(out())
                 .isEqualTo(
-                        current.replaceFirst("current  ( *)yes", "current  $1no")
+                        currentOutput.replaceFirst("current  ( *)yes", "current  $1no")
                                 .replace("\"current\":true", "\"current\":false"));
     }
 
     @Test
-    void anotherNodeIsAskedWhatOneOnlyLastKnew() throws IOException {
-        try (var cutOff = new TestNode()) {
-            cutOff.admin.cutOff = true;
-            assertThat(belay("vm create -f " + spec + " --api " + cutOff.uri())).isZero();
-            belay("vm create -f " + spec);
+    void triesAnotherNodeWhenResponseIsStale() throws IOException {
+        try (var isolatedNode = new TestNode()) {
+            isolatedNode.cluster.isPartitioned = true;
+            assertThat(belay("vm create -f " + specFile + " --api " + isolatedNode.uri())).isZero();
+            belay("vm create -f " + specFile);
             belay("vm stop web");
-            Files.createDirectories(folder.resolve("cut"));
+            Files.createDirectories(directory.resolve("cut"));
             var nodes =
-                    Stream.of(cutOff.uri(), node.uri())
+                    Stream.of(isolatedNode.uri(), node.uri())
                             .map(uri -> Map.of("api", uri.toString()))
                             .toList();
             Files.writeString(
-                    folder.resolve("cut/lab.json"),
+                    directory.resolve("cut/lab.json"),
                     new ObjectMapper().writeValueAsString(Map.of("nodes", nodes)));
 
             assertThat(belay("vm show web --lab cut --json")).isZero();
             assertThat(out()).contains("\"state\":\"Stopped\"");
             assertThat(err()).isEmpty();
-            node.admin.silent = true;
+            node.cluster.isUnresponsive = true;
             assertThat(belay("vm show web --lab cut --json")).isZero();
             assertThat(out()).contains("\"state\":\"Running\"");
             assertThat(err()).startsWith("NOT CURRENT: ");
@@ -706,15 +706,15 @@ class CliTest {
     }
 
     @Test
-    void whatANodeOnlyLastKnewIsNotWaitedFor() {
-        node.admin.cutOff = true;
+    void waitOptionIgnoresStaleResponse() {
+        node.cluster.isPartitioned = true;
 
-        assertThat(belay("vm create --wait --timeout 1 -f " + spec)).isEqualTo(1);
+        assertThat(belay("vm create --wait --timeout 1 -f " + specFile)).isEqualTo(1);
         assertThat(err()).contains("Running: (not current) Running on server alpha");
     }
 
     @Test
-    void theClusterIsDisarmedAndArmed() {
+    void disarmsAndArmsCluster() {
         assertThat(execute(out, "disarm", "--for", "30m", "--reason", "new switch")).isZero();
         assertThat(out())
                 .startsWith("DISARMED until 2026-11-01T12:30:00Z by ")
@@ -735,36 +735,36 @@ class CliTest {
                 "disarm --for soon --reason x",
                 "server confirm-off alpha"
             })
-    void whatIsNotSaidInFullIsWrongUsage(String words) {
-        node.admin.alphaAnswers = false;
+    void missingOrInvalidOptionIsUsageError(String args) {
+        node.cluster.isAlphaReachable = false;
 
-        assertThat(belay(words)).isEqualTo(2);
+        assertThat(belay(args)).isEqualTo(2);
         assertThat(belay("server list")).isZero();
         assertThat(out()).startsWith("NAME ");
     }
 
     @Test
-    void aTimeThatIsTooLongIsRefused() {
+    void rejectsDisarmDurationAboveOneDay() {
         assertThat(belay("disarm --for 25h --reason x")).isEqualTo(1);
         assertThat(err()).contains("from 1 to 86400");
     }
 
     @Test
-    void aServerIsReleasedAndConfirmedToBeOff() {
-        node.admin.quarantineAlpha();
+    void releasesServerFromQuarantineAndConfirmsPowerOff() {
+        node.cluster.quarantineAlpha();
         assertThat(belay("server release alpha")).isZero();
         assertThat(out()).startsWith("alpha: ").doesNotContain("quarantined");
 
         assertThat(belay("server confirm-off alpha --yes-i-checked")).isEqualTo(1);
         assertThat(err()).contains("'alpha' is responding");
-        node.admin.alphaAnswers = false;
+        node.cluster.isAlphaReachable = false;
         assertThat(belay("server confirm-off alpha --yes-i-checked")).isZero();
         assertThat(out()).contains("as soon as fencing is confirmed");
     }
 
     @Test
-    void aServerIsEmptiedAndActivatedAgain() {
-        node.admin.emptyAlpha();
+    void evacuatesAndReactivatesServer() {
+        node.cluster.clearAlphaReservations();
         assertThat(belay("server maintenance alpha")).isZero();
         assertThat(out()).contains("Evacuation is complete", "belay server activate alpha");
         assertThat(belay("server activate alpha")).isZero();
@@ -772,9 +772,9 @@ class CliTest {
     }
 
     @Test
-    void whatStaysOnAServerIsTold() {
-        node.admin.giveBetaAnOlderQemu();
-        belay("vm create -f " + spec);
+    void reportsVmsThatCannotBeEvacuated() {
+        node.cluster.downgradeBetaQemu();
+        belay("vm create -f " + specFile);
         assertThat(belay("server maintenance alpha --timeout 20")).isEqualTo(1);
         assertThat(err())
                 .contains(
@@ -786,22 +786,22 @@ class CliTest {
 
     /** The node that is asked learns of an order a moment after it was taken. */
     @Test
-    void nothingIsConcludedBeforeTheOrderIsSeen() {
-        node.admin.emptyAlpha();
-        node.admin.giveBetaAnOlderQemu();
-        belay("vm create -f " + spec);
-        node.admin.lag(3);
+    void maintenanceCommandToleratesStaleReads() {
+        node.cluster.clearAlphaReservations();
+        node.cluster.downgradeBetaQemu();
+        belay("vm create -f " + specFile);
+        node.cluster.serveStaleReads(3);
         assertThat(belay("server maintenance alpha --timeout 20")).isEqualTo(1);
         assertThat(err()).contains("--restart-vms");
 
-        node.admin.lag(3);
+        node.cluster.serveStaleReads(3);
         assertThat(belay("server maintenance alpha --restart-vms --timeout 20")).isZero();
         assertThat(err()).doesNotContain("--restart-vms");
         assertThat(out()).contains("Evacuation is complete");
     }
 
     @Test
-    void aNodeThatLostItsDataIsReadmitted() {
+    void readmitsNodeThatLostData() {
         assertThat(belay("server readmit beta")).isZero();
         assertThat(out()).startsWith("beta: absent").contains("start the node");
 
@@ -829,27 +829,27 @@ class CliTest {
                 "vm create | Missing required",
                 "vm show | See: belay vm show --help"
             })
-    void aWrongWordLeadsToTheRightOneInTwoLines(String words, String told) {
-        assertThat(belay(words)).isEqualTo(2);
-        assertThat(err()).startsWith("belay: ").contains(told);
+    void usageErrorSuggestsCorrectionInTwoLines(String args, String expectedHint) {
+        assertThat(belay(args)).isEqualTo(2);
+        assertThat(err()).startsWith("belay: ").contains(expectedHint);
         assertThat(err().lines()).hasSize(2);
     }
 
     @Test
-    void aFileIsTakenWithoutAnOptionToo() {
-        assertThat(belay("vm create --no-start " + spec)).isZero();
+    void acceptsSpecFileAsPositionalArgument() {
+        assertThat(belay("vm create --no-start " + specFile)).isZero();
         assertThat(out()).startsWith("web: Stopped");
-        assertThat(belay("vm create " + spec + " -f " + spec)).isEqualTo(2);
+        assertThat(belay("vm create " + specFile + " -f " + specFile)).isEqualTo(2);
     }
 
     @Test
-    void whatTheGuestWroteLastIsShown() {
-        belay("vm create -f " + spec);
+    void logsShowLatestConsoleOutput() {
+        belay("vm create -f " + specFile);
         assertThat(belay("vm logs web")).isZero();
         assertThat(out()).isEmpty();
         assertThat(err()).contains("console=ttyS0");
 
-        node.admin.console = Optional.of("booting\r\n\u001b[31mKernel panic\u001b[0m\r\n");
+        node.cluster.consoleOutput = Optional.of("booting\r\n\u001b[31mKernel panic\u001b[0m\r\n");
         assertThat(belay("vm logs web")).isZero();
         assertThat(out()).isEqualTo("booting\nKernel panic\n");
         assertThat(belay("vm console web -n 1")).isZero();
@@ -863,22 +863,22 @@ class CliTest {
     }
 
     @Test
-    void aGuestThatIsToldToWriteIsNotAskedForThat() throws IOException {
-        var told =
+    void omitsConsoleHintWhenSerialConsoleIsConfigured() throws IOException {
+        var consoleSpec =
                 Files.writeString(
-                        folder.resolve("told.yaml"),
+                        directory.resolve("told.yaml"),
                         "name: db\nmemoryMiB: 64\nkernel: /k\ninitrd: /i\ncommandLine: console=ttyS0\n");
-        belay("vm create -f " + told);
+        belay("vm create -f " + consoleSpec);
 
         assertThat(belay("vm logs db")).isZero();
         assertThat(err()).contains("no serial console output yet").doesNotContain("console=");
     }
 
     @Test
-    void aVmIsShownWithoutWhatSaysNothing() throws IOException {
+    void showCommandExplainsDefaultsOfUnsetFields() throws IOException {
         var yaml =
                 Files.writeString(
-                        folder.resolve("db.yaml"),
+                        directory.resolve("db.yaml"),
                         "name: db\nmemoryMiB: 64\ndisks: [{name: root, kind: shared, path: /d.raw}]\n");
         belay("vm create -f " + yaml);
 
@@ -887,7 +887,7 @@ class CliTest {
     }
 
     @Test
-    void anImageIsAddedListedAndRemoved() {
+    void managesImages() {
         assertThat(belay("image list")).isZero();
         assertThat(out()).contains("belay image add");
 
@@ -914,40 +914,40 @@ class CliTest {
                 CliCommands.all(_ -> Optional.empty()).stream()
                         .filter(command -> !(command instanceof LoginCommand))
                         .toList();
-        assertThat(commands.stream().flatMap(command -> helped(command).stream()).toList())
+        assertThat(commands.stream().flatMap(command -> usageMessages(command).stream()).toList())
                 .hasSizeGreaterThan(20)
                 .allSatisfy(help ->
                         assertThat(help).contains("--api", "--token-file", "--ca-file", "--json"));
     }
 
     /** Of a command without others below it, or of each of these. */
-    private static List<String> helped(Object command) {
-        var line = command instanceof CommandLine known ? known : new CommandLine(command);
-        return line.getSubcommands().isEmpty()
-                ? List.of(line.getUsageMessage())
-                : line.getSubcommands().values().stream()
-                        .flatMap(one -> helped(one).stream())
+    private static List<String> usageMessages(Object command) {
+        var commandLine = command instanceof CommandLine existing ? existing : new CommandLine(command);
+        return commandLine.getSubcommands().isEmpty()
+                ? List.of(commandLine.getUsageMessage())
+                : commandLine.getSubcommands().values().stream()
+                        .flatMap(subcommand -> usageMessages(subcommand).stream())
                         .toList();
     }
 
-    private int belay(String words) {
+    private int belay(String args) {
         out.getBuffer().setLength(0);
         err.getBuffer().setLength(0);
-        return run(out, words);
+        return run(out, args);
     }
 
-    private int run(StringWriter to, String words) {
-        return execute(to, CliCommands.usual(words.split(" ")));
+    private int run(StringWriter output, String args) {
+        return execute(output, CliCommands.expandAliases(args.split(" ")));
     }
 
-    private int execute(StringWriter to, String... words) {
-        var variables =
-                Map.of("BELAY_API", node.uri().toString(), "BELAY_LAB_HOME", folder.toString());
-        var line = new CommandLine(new Root());
-        CliCommands.all(name -> Optional.ofNullable(variables.get(name)))
-                .forEach(line::addSubcommand);
-        line.setOut(new PrintWriter(to)).setErr(new PrintWriter(err));
-        return CliCommands.plainErrors(line).execute(words);
+    private int execute(StringWriter output, String... args) {
+        var environment =
+                Map.of("BELAY_API", node.uri().toString(), "BELAY_LAB_HOME", directory.toString());
+        var commandLine = new CommandLine(new RootCommand());
+        CliCommands.all(name -> Optional.ofNullable(environment.get(name)))
+                .forEach(commandLine::addSubcommand);
+        commandLine.setOut(new PrintWriter(output)).setErr(new PrintWriter(err));
+        return CliCommands.withConciseErrors(commandLine).execute(args);
     }
 
     private String out() {
@@ -958,7 +958,7 @@ class CliTest {
         return err.toString();
     }
 
-    private String raw(String path) throws Exception {
+    private String fetchBody(String path) throws Exception {
         try (var client = HttpClient.newHttpClient()) {
             var uri = URI.create(node.uri() + "/api/v1/" + path);
             return client.send(HttpRequest.newBuilder(uri).build(), BodyHandlers.ofString()).body();
@@ -967,34 +967,34 @@ class CliTest {
 
     /** Taken, and nobody listens. */
     private int closedPort() throws IOException {
-        closed.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
-        return closed.getLocalPort();
+        boundSocket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+        return boundSocket.getLocalPort();
     }
 
     @Test
-    void aScreenshotThatCannotBeWrittenNamesTheFile() {
-        node.admin.says = Optional.of("picture");
-        belay("vm create -f " + spec);
-        var file = folder.resolve("missing/web.png");
+    void screenshotReportsUnwritableFile() {
+        node.cluster.guestOutput = Optional.of("picture");
+        belay("vm create -f " + specFile);
+        var file = directory.resolve("missing/web.png");
 
         assertThat(belay("vm screenshot web " + file)).isEqualTo(1);
         assertThat(err()).contains("Cannot write " + file);
     }
 
     @Test
-    void aMissingFeatureIsNamedWithItsAlternative() {
+    void unsupportedCommandSuggestsAlternative() {
         assertThat(belay("vm ssh web")).isEqualTo(2);
         assertThat(err()).contains("belay vm terminal");
     }
 
     @Test
-    void aRefusedTerminalIsNotAnnounced() {
+    void terminalOmitsDetachHintWhenVmIsUnknown() {
         assertThat(belay("vm terminal unknown")).isEqualTo(1);
         assertThat(err()).isNotBlank().doesNotContain("Ctrl-]");
     }
 
     @Test
-    void aDiskSizeWithoutAUnitIsRefused() {
+    void rejectsDiskSizeWithoutUnit() {
         assertThat(belay("vm create db --memory 64M --disk 32 --no-start")).isEqualTo(1);
         assertThat(err()).contains("--disk 32G");
         assertThat(belay("vm create db --memory 64M --disk 32G --no-start --json")).isZero();
@@ -1002,7 +1002,7 @@ class CliTest {
     }
 
     @Test
-    void aVmIsCreatedFromFlagsAndEditedWithFamiliarWords() {
+    void createsVmFromFlagsAndAcceptsCommandAliases() {
         assertThat(belay("vm create db --memory 64M --cpus 2 --network br0:20 --no-start"))
                 .as(this::err)
                 .isZero();

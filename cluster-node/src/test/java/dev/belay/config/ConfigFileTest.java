@@ -24,7 +24,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Files as people write them: what is wrong is said with its line and what to write. */
 class ConfigFileTest {
     /** The setting that is tried stands in line 3. */
-    private static final String THREE =
+    private static final String THREE_NODE_CONFIG =
             """
             belay {
               node.name = alpha
@@ -37,18 +37,18 @@ class ConfigFileTest {
             }
             """;
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     private ConfigFile read(String text) throws IOException {
         return read(text, StandardCharsets.UTF_8);
     }
 
     private ConfigFile read(String text, Charset charset) throws IOException {
-        return ConfigFile.read(Files.writeString(folder.resolve("belay.conf"), text, charset));
+        return ConfigFile.read(Files.writeString(directory.resolve("belay.conf"), text, charset));
     }
 
-    private List<String> mistakes(String text) {
-        return assertThrows(BadConfiguration.class, () -> read(text)).mistakes();
+    private List<String> errors(String text) {
+        return assertThrows(InvalidConfigException.class, () -> read(text)).errors();
     }
 
     @ParameterizedTest
@@ -88,12 +88,12 @@ class ConfigFileTest {
                 "fencing.agents { brave { program = /bin/true } } | Did you mean bravo?",
                 "fencing.agents.bravo { program = /bin/true, timeout = 60 } | use 60s"
             })
-    void aValueThatCannotBeMeantIsRefusedWithTheRightOne(String setting, String remedy) {
-        assertThat(mistakes(THREE.formatted(setting)))
+    void rejectsInvalidValueAndSuggestsCorrection(String setting, String suggestion) {
+        assertThat(errors(THREE_NODE_CONFIG.formatted(setting)))
                 .singleElement()
                 .asString()
                 .startsWith("line 3: ")
-                .contains(remedy);
+                .contains(suggestion);
     }
 
     @ParameterizedTest
@@ -104,18 +104,18 @@ class ConfigFileTest {
         "detour.trust-after = \"45 seconds\", detour.trust-after, 45000",
         "lease.margin = 0, lease.margin, 0"
     })
-    void aNumberWithoutUnitIsStillOneOfMilliseconds(String setting, String key, long millis)
+    void readsDurationWithoutUnitAsMilliseconds(String setting, String key, long millis)
             throws IOException {
-        assertThat(read(THREE.formatted(setting)).config().getDuration("belay." + key).toMillis())
+        assertThat(read(THREE_NODE_CONFIG.formatted(setting)).config().getDuration("belay." + key).toMillis())
                 .isEqualTo(millis);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"off", "Off", "no", "false"})
-    void whatIsSwitchedOffMayBeSaidInSeveralWays(String word) throws IOException {
+    void acceptsSynonymsForOff(String value) throws IOException {
         assertThat(
-                        read(THREE.formatted("fencing.after-silence = " + word))
-                                .timeOrOff("belay.fencing.after-silence"))
+                        read(THREE_NODE_CONFIG.formatted("fencing.after-silence = " + value))
+                                .optionalDuration("belay.fencing.after-silence"))
                 .isEmpty();
     }
 
@@ -132,38 +132,38 @@ class ConfigFileTest {
                 "a:b",
                 "pa$word"
             })
-    void aPasswordThatWouldBeCutOrKeepItsQuotesIsRefusedAndNotShown(String password)
+    void rejectsMisquotedPasswordWithoutRevealingIt(String password)
             throws IOException {
-        var agent = "fencing.agents.bravo { program = /bin/true, options {\n password = %s\n } }";
+        var agentTemplate = "fencing.agents.bravo { program = /bin/true, options {\n password = %s\n } }";
 
-        assertThat(mistakes(THREE.formatted(agent.formatted(password))))
+        assertThat(errors(THREE_NODE_CONFIG.formatted(agentTemplate.formatted(password))))
                 .singleElement()
                 .asString()
                 .startsWith("line 4: put the value of 'password' in double quotes")
                 .doesNotContain(password);
 
-        var quoted = read(THREE.formatted(agent.formatted("\"" + password + "\"")));
-        assertThat(quoted.fenceAgents().agents().values())
+        var quotedConfig = read(THREE_NODE_CONFIG.formatted(agentTemplate.formatted("\"" + password + "\"")));
+        assertThat(quotedConfig.fenceAgents().agents().values())
                 .singleElement()
                 .satisfies(
-                        read -> assertThat(read.options()).isEqualTo(Map.of("password", password)));
+                        settings -> assertThat(settings.options()).isEqualTo(Map.of("password", password)));
     }
 
     @Test
-    void commentsAndTextsWithQuotesInsideAreFine() throws IOException {
-        var own =
+    void acceptsCommentsAndEmbeddedQuotes() throws IOException {
+        var config =
                 read(
-                        THREE.formatted(
+                        THREE_NODE_CONFIG.formatted(
                                 """
                                 http.port = 7350#the usual
                                   # uplinks { br0 = 'eth0' }
                                   node.data-dir = /srv/o'neill // where it is
                                 """));
 
-        assertThat(own.config().getString("belay.node.data-dir")).isEqualTo("/srv/o'neill");
+        assertThat(config.config().getString("belay.node.data-dir")).isEqualTo("/srv/o'neill");
     }
 
-    static Stream<Arguments> textsThatHoconRefuses() {
+    static Stream<Arguments> invalidHocon() {
         return Stream.of(
                 Arguments.of("{ name = alpha address = 10.0.0.11 }", "line 1", "missing comma"),
                 Arguments.of("belay {\n node.name = alpha\n", "line 1", "unclosed {"),
@@ -195,29 +195,29 @@ class ConfigFileTest {
     }
 
     @ParameterizedTest
-    @MethodSource("textsThatHoconRefuses")
-    void aSlipOfThePenIsNamedAndNotWhatItsReaderStumblesOver(
+    @MethodSource("invalidHocon")
+    void reportsRootCauseOfSyntaxError(
             String text, String line, String cause) {
-        assertThat(mistakes(text)).first().asString().startsWith(line).contains(cause);
+        assertThat(errors(text)).first().asString().startsWith(line).contains(cause);
     }
 
     @Test
-    void whatStandsOutsideTheBracesIsMissedByNobody() throws IOException {
-        var good = THREE.formatted("");
+    void rejectsUnusedSettingsOutsideBelayBlock() throws IOException {
+        var validConfig = THREE_NODE_CONFIG.formatted("");
 
-        assertThat(mistakes("http.address = 0.0.0.0\n" + good))
+        assertThat(errors("http.address = 0.0.0.0\n" + validConfig))
                 .singleElement()
                 .asString()
                 .startsWith("line 1: 'http'")
                 .contains("outside belay { }");
-        assertThat(mistakes(good + "nodes = 3\n")).singleElement().asString().contains("'nodes'");
-        assertThat(mistakes(good.replace("belay", "Belay")))
-                .anySatisfy(told -> assertThat(told).contains("mean belay?"));
+        assertThat(errors(validConfig + "nodes = 3\n")).singleElement().asString().contains("'nodes'");
+        assertThat(errors(validConfig.replace("belay", "Belay")))
+                .anySatisfy(error -> assertThat(error).contains("mean belay?"));
 
         // Others refer to it, or libraries read it.
-        assertThat(read("net = \"10.0.9\"\n" + THREE.formatted("gateways.br0 = ${net}.1")))
+        assertThat(read("net = \"10.0.9\"\n" + THREE_NODE_CONFIG.formatted("gateways.br0 = ${net}.1")))
                 .isNotNull();
-        assertThat(read(good + "pekko.loglevel = DEBUG\n")).isNotNull();
+        assertThat(read(validConfig + "pekko.loglevel = DEBUG\n")).isNotNull();
     }
 
     @ParameterizedTest
@@ -239,10 +239,10 @@ class ConfigFileTest {
                 "name = witness, address = 0.0.0.0, role = witness              | cannot connect to 0.0.0.0",
                 "name = witness, address = 127.0.0.1, role = witness            | loopback"
             })
-    void aNodeInTheListThatCannotBeMeantIsRefused(String node, String cause) {
+    void rejectsInvalidNodeEntry(String node, String cause) {
         assertThat(
-                        mistakes(
-                                THREE.formatted("")
+                        errors(
+                                THREE_NODE_CONFIG.formatted("")
                                         .replace(
                                                 "name = witness, address = 10.0.0.13, role = witness",
                                                 node)))
@@ -253,19 +253,19 @@ class ConfigFileTest {
     }
 
     @Test
-    void ipv6AddressesNeedNoBracketsAndMayHaveThem() throws IOException {
-        var text = THREE.formatted("").replaceAll("10\\.0\\.0\\.(..)", "\"fd00::$1\"");
+    void acceptsIpv6AddressesWithOrWithoutBrackets() throws IOException {
+        var text = THREE_NODE_CONFIG.formatted("").replaceAll("10\\.0\\.0\\.(..)", "\"fd00::$1\"");
 
-        for (var form : List.of(text, text.replaceAll("fd00::..", "[$0]"))) {
-            assertThat(read(form).nodes().nodes())
+        for (var variant : List.of(text, text.replaceAll("fd00::..", "[$0]"))) {
+            assertThat(read(variant).nodes().nodes())
                     .extracting(Node::address)
                     .containsExactly("[fd00::11]", "[fd00::12]", "[fd00::13]");
         }
     }
 
     @Test
-    void aNodeThatIsNotInTheListIsToldWhoIs() {
-        assertThat(mistakes(THREE.formatted("").replace("node.name = alpha", "node.name = alhpa")))
+    void listsValidNamesWhenNodeNameIsUnknown() {
+        assertThat(errors(THREE_NODE_CONFIG.formatted("").replace("node.name = alpha", "node.name = alhpa")))
                 .singleElement()
                 .asString()
                 .startsWith("line 2: ")
@@ -273,21 +273,21 @@ class ConfigFileTest {
     }
 
     @Test
-    void theAgentOfAServerThatHasLeftDoesNoHarm() throws IOException {
-        var own = read(THREE.formatted("fencing.agents.old-one { program = /bin/true }"));
+    void acceptsFenceAgentOfRemovedServer() throws IOException {
+        var config = read(THREE_NODE_CONFIG.formatted("fencing.agents.old-one { program = /bin/true }"));
 
-        assertThat(own.fenceAgents().forNobody()).containsExactly("old-one");
-        assertThat(own.fenceAgents().agents()).containsKey(new ServerName("old-one"));
+        assertThat(config.fenceAgents().unknownServers()).containsExactly("old-one");
+        assertThat(config.fenceAgents().agents()).containsKey(new ServerName("old-one"));
     }
 
     /** As Windows and old Macs save them, too. */
     @Test
-    void itIsReadHoweverEditorsSaveIt() throws IOException {
-        var text = THREE.formatted("http.port = 7351");
+    void acceptsCommonEncodingsAndLineEndings() throws IOException {
+        var text = THREE_NODE_CONFIG.formatted("http.port = 7351");
 
-        for (var saved : List.of(text, text.replace("\n", "\r\n"), text.replace("\n", "\r"))) {
-            assertThat(read(saved).config().getInt("belay.http.port")).isEqualTo(7351);
-            assertThat(read(saved, StandardCharsets.UTF_16).config().getInt("belay.http.port"))
+        for (var variant : List.of(text, text.replace("\n", "\r\n"), text.replace("\n", "\r"))) {
+            assertThat(read(variant).config().getInt("belay.http.port")).isEqualTo(7351);
+            assertThat(read(variant, StandardCharsets.UTF_16).config().getInt("belay.http.port"))
                     .isEqualTo(7351);
         }
         assertThat(read("\uFEFF" + text).config().getInt("belay.http.port")).isEqualTo(7351);
@@ -295,25 +295,25 @@ class ConfigFileTest {
     }
 
     @Test
-    void anEmptyFileAndNoneAreToldApart() {
-        assertThat(mistakes("\n"))
-                .anySatisfy(told -> assertThat(told).contains("belay.node.name"))
-                .anySatisfy(told -> assertThat(told).contains("belay.cluster.nodes is missing"));
+    void distinguishesEmptyFileFromMissingFile() {
+        assertThat(errors("\n"))
+                .anySatisfy(error -> assertThat(error).contains("belay.node.name"))
+                .anySatisfy(error -> assertThat(error).contains("belay.cluster.nodes is missing"));
         assertThat(
                         assertThrows(
-                                        BadConfiguration.class,
-                                        () -> ConfigFile.read(folder.resolve("none.conf")))
-                                .mistakes())
+                                        InvalidConfigException.class,
+                                        () -> ConfigFile.read(directory.resolve("none.conf")))
+                                .errors())
                 .singleElement()
                 .asString()
                 .contains("missing or unreadable");
     }
 
     @Test
-    void filesThatItIncludesAreRead() throws IOException {
-        Files.writeString(folder.resolve("port.conf"), "http.port = 7352\nhttp.prot = 1\n");
+    void reportsErrorsInIncludedFiles() throws IOException {
+        Files.writeString(directory.resolve("port.conf"), "http.port = 7352\nhttp.prot = 1\n");
 
-        assertThat(mistakes(THREE.formatted("include \"port.conf\"")))
+        assertThat(errors(THREE_NODE_CONFIG.formatted("include \"port.conf\"")))
                 .singleElement()
                 .asString()
                 .contains("port.conf, line 2", "belay.http.prot");

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.http.Endpoint;
-import dev.belay.http.SelfSigned;
+import dev.belay.http.TestCertificate;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,10 +14,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class EndpointSettingsTest {
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
-    private Endpoint load(String http) throws IOException {
-        var file = folder.resolve("node.conf");
+    private Endpoint load(String httpSettings) throws IOException {
+        var file = directory.resolve("node.conf");
         Files.writeString(
                 file,
                 """
@@ -25,33 +25,33 @@ class EndpointSettingsTest {
                 belay.cluster.nodes = [ { name = alpha, address = 127.0.0.1, role = server } ]
                 belay.http { %s }
                 """
-                        .formatted(http));
+                        .formatted(httpSettings));
         return NodeSettings.load(file).endpoint();
     }
 
-    private void assertRefused(String http, String... words) {
-        assertThatThrownBy(() -> load(http))
-                .isInstanceOf(BadConfiguration.class)
-                .hasMessageContainingAll(words);
+    private void assertRejected(String httpSettings, String... messageParts) {
+        assertThatThrownBy(() -> load(httpSettings))
+                .isInstanceOf(InvalidConfigException.class)
+                .hasMessageContainingAll(messageParts);
     }
 
     @Test
-    void aNodeThatListensBeyondLoopbackIsOpenUntilItHasAToken() throws IOException {
-        var token = Files.writeString(folder.resolve("token"), "0123456789abcdef\n");
+    void nonLoopbackEndpointIsOpenUnlessTokenIsSet() throws IOException {
+        var tokenFile = Files.writeString(directory.resolve("token"), "0123456789abcdef\n");
 
         assertThat(load("").isOpenToAll()).isFalse();
         assertThat(load("address = 0.0.0.0").isOpenToAll()).isTrue();
-        assertThat(load("address = 0.0.0.0, token-file = " + token).isOpenToAll()).isFalse();
+        assertThat(load("address = 0.0.0.0, token-file = " + tokenFile).isOpenToAll()).isFalse();
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "\n", "tooshort", "two words that are long"})
-    void aFileWithoutATokenIsRefusedAndNotShown(String content) throws IOException {
-        var token = Files.writeString(folder.resolve("token"), content);
+    void rejectsInvalidTokenWithoutRevealingIt(String content) throws IOException {
+        var tokenFile = Files.writeString(directory.resolve("token"), content);
 
-        assertThatThrownBy(() -> load("token-file = " + token))
-                .isInstanceOf(BadConfiguration.class)
-                .hasMessageContainingAll("belay.http.token-file", token.toString(), "openssl rand")
+        assertThatThrownBy(() -> load("token-file = " + tokenFile))
+                .isInstanceOf(InvalidConfigException.class)
+                .hasMessageContainingAll("belay.http.token-file", tokenFile.toString(), "openssl rand")
                 .satisfies(e ->
                         assertThat(
                                         content.isBlank()
@@ -61,30 +61,30 @@ class EndpointSettingsTest {
     }
 
     @Test
-    void remoteAccessWithoutATokenIsRefused() {
-        assertRefused("remote = true", "belay.http.remote", "token-file must");
+    void rejectsRemoteAccessWithoutToken() {
+        assertRejected("remote = true", "belay.http.remote", "token-file must");
     }
 
     @Test
-    void aMissingFileIsRefused() {
-        assertRefused("token-file = /none/token", "does not exist", "openssl rand");
-        assertRefused(
+    void rejectsMissingTokenOrCertificateFile() {
+        assertRejected("token-file = /none/token", "does not exist", "openssl rand");
+        assertRejected(
                 "certificate = /none/a.pem, certificate-key = /none/a.key",
                 "belay.http.certificate",
                 "/none/a.pem");
     }
 
     @Test
-    void aCertificateAndItsKeyBelongTogether() throws IOException {
-        var own = SelfSigned.in(Files.createDirectory(folder.resolve("own")));
-        var other = SelfSigned.in(Files.createDirectory(folder.resolve("other")));
-        var both = "certificate = %s, certificate-key = %s";
+    void requiresMatchingCertificateAndKey() throws IOException {
+        var identity = TestCertificate.generate(Files.createDirectory(directory.resolve("own")));
+        var otherIdentity = TestCertificate.generate(Files.createDirectory(directory.resolve("other")));
+        var template = "certificate = %s, certificate-key = %s";
 
-        assertThat(load(both.formatted(own.certificate(), own.key())).scheme()).isEqualTo("https");
-        assertRefused("certificate = " + own.certificate(), "belay.http.certificate-key must");
-        assertRefused("certificate-key = " + own.key(), "belay.http.certificate must");
-        assertRefused(both.formatted(own.certificate(), other.key()), "does not match");
-        assertRefused(both.formatted(own.key(), own.key()), "no PEM certificate");
-        assertRefused(both.formatted(own.certificate(), own.certificate()), "private key");
+        assertThat(load(template.formatted(identity.certificate(), identity.key())).scheme()).isEqualTo("https");
+        assertRejected("certificate = " + identity.certificate(), "belay.http.certificate-key must");
+        assertRejected("certificate-key = " + identity.key(), "belay.http.certificate must");
+        assertRejected(template.formatted(identity.certificate(), otherIdentity.key()), "does not match");
+        assertRejected(template.formatted(identity.key(), identity.key()), "no PEM certificate");
+        assertRejected(template.formatted(identity.certificate(), identity.certificate()), "private key");
     }
 }

@@ -19,10 +19,10 @@ import org.junit.jupiter.params.provider.CsvSource;
 class FenceAgentSettingsTest {
     @TempDir
     @SuppressWarnings("NullAway.Init")
-    Path folder;
+    Path directory;
 
     @Test
-    void whatItsOperatorWroteReachesTheAgentAsItIs() throws IOException {
+    void preservesOptionValuesVerbatim() throws IOException {
         var agent =
                 load(
                         """
@@ -51,7 +51,7 @@ class FenceAgentSettingsTest {
     }
 
     @Test
-    void mostAgentsGetTheTimeThatTheyTake() throws IOException {
+    void timeoutDefaultsTo60SecondsAndIsConfigurable() throws IOException {
         assertThat(load("program = /bin/true").timeout()).isEqualTo(Duration.ofSeconds(60));
         assertThat(load("program = /bin/true, timeout = 3m").timeout())
                 .isEqualTo(Duration.ofMinutes(3));
@@ -67,14 +67,14 @@ class FenceAgentSettingsTest {
                 "program = /bin/true, timeout = 0s              | belay.fencing.agents.alpha.timeout",
                 "program = /bin/true, options { plug = [1, 2] } | belay.fencing.agents.alpha.options.plug"
             })
-    void whatCannotBeMeantIsRefusedWithItsPath(String agent, String path) {
-        assertThatThrownBy(() -> load(agent))
-                .isInstanceOf(BadConfiguration.class)
+    void rejectsInvalidSettingAndReportsItsPath(String agentConfig, String path) {
+        assertThatThrownBy(() -> load(agentConfig))
+                .isInstanceOf(InvalidConfigException.class)
                 .hasMessageContainingAll("node.conf", path);
     }
 
-    private FenceAgentSettings load(String agent) throws IOException {
-        var file = folder.resolve("node.conf");
+    private FenceAgentSettings load(String agentConfig) throws IOException {
+        var file = directory.resolve("node.conf");
         Files.writeString(
                 file,
                 """
@@ -84,7 +84,7 @@ class FenceAgentSettingsTest {
                 %s
                 }
                 """
-                        .formatted(agent));
+                        .formatted(agentConfig));
         return Objects.requireNonNull(
                 NodeSettings.load(file).fenceAgents().agents().get(new ServerName("alpha")));
     }

@@ -11,7 +11,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class KnownKeysTest {
     /** A new setting needs a line there, or nobody could use it. */
     @Test
-    void allSettingsAreKnownAndNoOthers() {
+    void knownKeysMatchDefaultsFile() {
         var defaults = ConfigFactory.parseResources("belay-defaults.conf").resolve();
 
         assertThat(
@@ -19,15 +19,15 @@ class KnownKeysTest {
                                 .map(entry -> entry.getKey())
                                 .filter(key -> !KnownKeys.isStructured(key))
                                 .collect(Collectors.toSet()))
-                .isEqualTo(KnownKeys.single());
+                .isEqualTo(KnownKeys.scalarKeys());
     }
 
     @Test
-    void eachDefaultIsWhatItsSettingMayBe() {
+    void everyDefaultValueIsValid() {
         var defaults = ConfigFactory.parseResources("belay-defaults.conf").resolve();
 
-        for (var key : KnownKeys.single()) {
-            assertThat(KnownKeys.form(key).orElseThrow().fault(defaults.getString("belay." + key)))
+        for (var key : KnownKeys.scalarKeys()) {
+            assertThat(KnownKeys.typeOf(key).orElseThrow().validate(defaults.getString("belay." + key)))
                     .as(key)
                     .isEmpty();
         }
@@ -41,7 +41,7 @@ class KnownKeysTest {
         "memory-mib, server.memory-mib",
         "uplink, uplinks"
     })
-    void aMistypedKeyLeadsToTheRightOne(String typed, String right) {
-        assertThat(KnownKeys.meant(typed)).contains("belay." + right);
+    void suggestsCorrectionForMistypedKey(String mistypedKey, String expectedKey) {
+        assertThat(KnownKeys.suggestionFor(mistypedKey)).contains("belay." + expectedKey);
     }
 }

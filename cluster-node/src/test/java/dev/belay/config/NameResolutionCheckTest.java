@@ -13,7 +13,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class NameResolutionCheckTest {
-    private static Optional<String> fault(Map<String, String> hosts, String... addresses) {
+    private static Optional<String> validate(Map<String, String> hosts, String... addresses) {
         var nodes =
                 Arrays.stream(addresses)
                         .map(address ->
@@ -27,29 +27,29 @@ class NameResolutionCheckTest {
                         .toList();
         return new NameResolutionCheck(
                         name -> Optional.ofNullable(hosts.get(name)).map(InetAddress::ofLiteral))
-                .fault(new NodeDirectory(nodes.getFirst().name(), nodes));
+                .validate(new NodeDirectory(nodes.getFirst().name(), nodes));
     }
 
     @Test
-    void aNameThatMeansOnlyThisMachineIsRefused() {
-        var debian = Map.of("alpha", "127.0.1.1", "bravo", "10.0.0.12");
+    void rejectsOwnNameThatResolvesToLoopback() {
+        var debianHosts = Map.of("alpha", "127.0.1.1", "bravo", "10.0.0.12");
 
-        assertThat(fault(debian, "alpha", "bravo"))
+        assertThat(validate(debianHosts, "alpha", "bravo"))
                 .hasValueSatisfying(
-                        why -> assertThat(why).contains("alpha", "127.0.1.1", "/etc/hosts"));
-        assertThat(fault(debian, "alpha", "10.0.0.12")).isPresent();
+                        error -> assertThat(error).contains("alpha", "127.0.1.1", "/etc/hosts"));
+        assertThat(validate(debianHosts, "alpha", "10.0.0.12")).isPresent();
     }
 
     @Test
-    void namesThatLeadToTheNetworkOrAreNotKnownYetAreTaken() {
-        assertThat(fault(Map.of("alpha", "10.0.0.11"), "alpha", "bravo")).isEmpty();
-        assertThat(fault(Map.of(), "alpha", "bravo")).isEmpty();
-        assertThat(fault(Map.of("alpha", "127.0.1.1"), "10.0.0.11", "alpha")).isEmpty();
+    void acceptsRoutableAndUnresolvedNames() {
+        assertThat(validate(Map.of("alpha", "10.0.0.11"), "alpha", "bravo")).isEmpty();
+        assertThat(validate(Map.of(), "alpha", "bravo")).isEmpty();
+        assertThat(validate(Map.of("alpha", "127.0.1.1"), "10.0.0.11", "alpha")).isEmpty();
     }
 
     @Test
-    void aTrialOnOneMachineMayHaveInnerAddresses() {
-        assertThat(fault(Map.of("alpha", "127.0.1.1"), "alpha")).isEmpty();
-        assertThat(fault(Map.of("alpha", "127.0.1.1"), "alpha", "127.0.0.2")).isEmpty();
+    void acceptsLoopbackAddressesInSingleMachineCluster() {
+        assertThat(validate(Map.of("alpha", "127.0.1.1"), "alpha")).isEmpty();
+        assertThat(validate(Map.of("alpha", "127.0.1.1"), "alpha", "127.0.0.2")).isEmpty();
     }
 }

@@ -16,10 +16,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class NodeSettingsTest {
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
-    private NodeSettings load(String own) throws IOException {
-        var file = folder.resolve("node.conf");
+    private NodeSettings load(String extraSettings) throws IOException {
+        var file = directory.resolve("node.conf");
         Files.writeString(
                 file,
                 """
@@ -27,39 +27,39 @@ class NodeSettingsTest {
                 belay.cluster.nodes = [ { name = alpha, address = 127.0.0.1, role = server } ]
                 %s
                 """
-                        .formatted(own));
+                        .formatted(extraSettings));
         return NodeSettings.load(file);
     }
 
     @Test
-    void theDefaultsAreGood() throws IOException {
-        assertThat(load("").silence()).isLessThan(Duration.ofSeconds(1));
+    void defaultHeartbeatTimeoutIsBelowOneSecond() throws IOException {
+        assertThat(load("").lockstepHeartbeatTimeout()).isLessThan(Duration.ofSeconds(1));
     }
 
     @Test
-    void silenceIsNoticedWellBeforeALeaseIsOver() throws IOException {
-        assertThat(load("belay.lease.duration = 6s, belay.lockstep.silence = 3s").silence())
+    void limitsHeartbeatTimeoutToHalfTheLeaseDuration() throws IOException {
+        assertThat(load("belay.lease.duration = 6s, belay.lockstep.silence = 3s").lockstepHeartbeatTimeout())
                 .isEqualTo(Duration.ofSeconds(3));
         assertThatThrownBy(() -> load("belay.lease.duration = 6s, belay.lockstep.silence = 3001ms"))
-                .isInstanceOf(BadConfiguration.class)
+                .isInstanceOf(InvalidConfigException.class)
                 .hasMessageContainingAll("belay.lockstep.silence", "3001 ms", "6000 ms");
     }
 
     @Test
-    void someVmsStartAtATimeWhateverTheMachine() throws IOException {
-        assertThat(load("").startsAtOnce()).isPositive();
-        assertThat(load("belay.server.starts-at-once = 7").startsAtOnce()).isEqualTo(7);
+    void maxConcurrentStartsHasPositiveDefaultAndIsConfigurable() throws IOException {
+        assertThat(load("").maxConcurrentStarts()).isPositive();
+        assertThat(load("belay.server.starts-at-once = 7").maxConcurrentStarts()).isEqualTo(7);
     }
 
     @Test
-    void uplinksAreNamedByBridge() throws IOException {
+    void readsUplinkOfEachBridge() throws IOException {
         assertThat(load("").uplinks()).isEmpty();
         assertThat(load("belay.uplinks { br0 = eth0, \"br.7\" = bond0.7 }").uplinks())
                 .isEqualTo(Map.of("br0", "eth0", "br.7", "bond0.7"));
     }
 
     @Test
-    void disksLieWithTheOtherDataUnlessTheyHaveAFolderOfTheirOwn() throws IOException {
+    void disksDirectoryDefaultsToDataDirectory() throws IOException {
         assertThat(load("belay.node.data-dir = /srv/node").disksDir())
                 .isEqualTo(Path.of("/srv/node"));
         assertThat(load("belay.node.disks-dir = /srv/disks/").disksDir())
@@ -80,14 +80,14 @@ class NodeSettingsTest {
                 "/var/lib/belay/legs",
                 "disks"
             })
-    void aFolderThatIsTheJournalsOrHoldsItIsNotForDisks(String disks) {
-        assertThatThrownBy(() -> load("belay.node.disks-dir = \"" + disks + "\""))
-                .isInstanceOf(BadConfiguration.class)
+    void rejectsDisksDirectoryThatIsRelativeOrOverlapsNodeData(String disksDir) {
+        assertThatThrownBy(() -> load("belay.node.disks-dir = \"" + disksDir + "\""))
+                .isInstanceOf(InvalidConfigException.class)
                 .hasMessageContainingAll("belay.node.disks-dir", "must be");
     }
 
     @Test
-    void aClusterHasSoManyNodesAtMost() {
+    void rejectsMoreThan100Nodes() {
         var nodes =
                 IntStream.rangeClosed(1, 101)
                         .mapToObj(i ->
@@ -96,12 +96,12 @@ class NodeSettingsTest {
                         .collect(Collectors.joining(", "));
 
         assertThatThrownBy(() -> load("belay.cluster.nodes = [" + nodes + "]"))
-                .isInstanceOf(BadConfiguration.class)
+                .isInstanceOf(InvalidConfigException.class)
                 .hasMessageContainingAll("at most 100 nodes", "101 are listed");
     }
 
     @Test
-    void gatewaysAreNamedByBridge() throws IOException {
+    void readsGatewayOfEachBridge() throws IOException {
         assertThat(load("belay.gateways { br0 = 192.0.2.1 }").gateways())
                 .containsExactly(Map.entry("br0", "192.0.2.1"));
     }
@@ -120,7 +120,7 @@ class NodeSettingsTest {
                 "belay.uplinks { br0 = [eth0, eth1] }",
                 "belay.uplinks { br0 = a-name-that-is-too-long }"
             })
-    void whatCannotBeMeantIsRefused(String setting) {
-        assertThatThrownBy(() -> load(setting)).isInstanceOf(BadConfiguration.class);
+    void rejectsInvalidSetting(String setting) {
+        assertThatThrownBy(() -> load(setting)).isInstanceOf(InvalidConfigException.class);
     }
 }

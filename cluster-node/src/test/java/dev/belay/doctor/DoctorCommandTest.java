@@ -22,54 +22,54 @@ import picocli.CommandLine;
 class DoctorCommandTest {
     private final StringWriter out = new StringWriter();
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
-    private int doctor(String... words) {
-        return new CommandLine(new DoctorCommand()).setOut(new PrintWriter(out)).execute(words);
+    private int runDoctor(String... args) {
+        return new CommandLine(new DoctorCommand()).setOut(new PrintWriter(out)).execute(args);
     }
 
-    private String config(String more) throws IOException {
+    private String writeConfig(String extraSettings) throws IOException {
         return Files.writeString(
-                        folder.resolve("belay.conf"),
+                        directory.resolve("belay.conf"),
                         """
                         belay.node { name = alpha, data-dir = "%s/data/of/alpha" }
                         belay.cluster.nodes = [ { name = alpha, address = 127.0.0.1, role = witness } ]
                         %s
                         """
-                                .formatted(folder, more))
+                                .formatted(directory, extraSettings))
                 .toString();
     }
 
-    private JsonNode about(String about) throws IOException {
+    private JsonNode findingFor(String subject) throws IOException {
         return new ObjectMapper()
                 .readTree(out.toString())
                 .valueStream()
-                .filter(finding -> finding.path("about").asText().equals(about))
+                .filter(finding -> finding.path("about").asText().equals(subject))
                 .findFirst()
-                .orElseThrow(() -> new AssertionError("nothing about " + about + " in " + out));
+                .orElseThrow(() -> new AssertionError("nothing about " + subject + " in " + out));
     }
 
     /** Its own port is held by this test, which is no node. */
     @Test
-    void aWitnessIsLookedAtAndNothingIsLeftBehind() throws IOException {
-        try (var taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            var file = config("belay.http.port = " + taken.getLocalPort());
+    void reportsFindingsAsJsonAndLeavesNoFiles() throws IOException {
+        try (var occupiedSocket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            var file = writeConfig("belay.http.port = " + occupiedSocket.getLocalPort());
 
-            assertThat(doctor("--json", "--config", file)).isEqualTo(1);
-            assertThat(about("configuration").path("verdict").asText()).isEqualTo("good");
-            assertThat(about("port " + taken.getLocalPort()).path("verdict").asText())
+            assertThat(runDoctor("--json", "--config", file)).isEqualTo(1);
+            assertThat(findingFor("configuration").path("verdict").asText()).isEqualTo("good");
+            assertThat(findingFor("port " + occupiedSocket.getLocalPort()).path("verdict").asText())
                     .isEqualTo("bad");
-            assertThat(about("disk " + folder + "/data/of/alpha").path("fact").asText())
+            assertThat(findingFor("disk " + directory + "/data/of/alpha").path("fact").asText())
                     .contains("synchronous write");
         }
-        try (var left = Files.list(folder)) {
-            assertThat(left).containsExactly(folder.resolve("belay.conf"));
+        try (var files = Files.list(directory)) {
+            assertThat(files).containsExactly(directory.resolve("belay.conf"));
         }
     }
 
     @Test
-    void whatIsWrongInAConfigurationIsSaidAndTheMachineLookedAtAllTheSame() throws IOException {
-        for (var wrong :
+    void reportsInvalidConfigurationAsFindings() throws IOException {
+        for (var invalidSetting :
                 List.of(
                         "belay.no.such = key",
                         "belay.journal.port = many",
@@ -77,28 +77,28 @@ class DoctorCommandTest {
                         "belay.server.memory-mib = much",
                         "belay.http.address = \"a b\"",
                         "}{")) {
-            var plan = Plan.read(Path.of(config(wrong)), true);
-            assertThat(plan.isConfigured()).as(wrong).isFalse();
-            assertThat(plan.findings())
-                    .as(wrong)
+            var context = DoctorContext.read(Path.of(writeConfig(invalidSetting)), true);
+            assertThat(context.isConfigured()).as(invalidSetting).isFalse();
+            assertThat(context.configFindings())
+                    .as(invalidSetting)
                     .isNotEmpty()
                     .allMatch(finding -> finding.verdict() == Finding.Verdict.BAD);
         }
     }
 
     @Test
-    void aMachineWithoutAConfigurationIsNotBadForThat() {
-        var file = folder.resolve("none.conf");
-        assertThat(Plan.read(file, false).findings())
+    void missingConfigurationFailsOnlyIfExplicitlyRequested() {
+        var file = directory.resolve("none.conf");
+        assertThat(DoctorContext.read(file, false).configFindings())
                 .extracting(Finding::verdict)
                 .containsExactly(Finding.Verdict.UNKNOWN);
-        assertThat(Plan.read(file, true).findings())
+        assertThat(DoctorContext.read(file, true).configFindings())
                 .extracting(Finding::verdict)
                 .containsExactly(Finding.Verdict.BAD);
     }
 
     @Test
-    void remediesStandBelowWhatNeedsThem() {
+    void printsRemedyBelowItsFinding() {
         var printer = new PrintWriter(out);
         DoctorCommand.print(
                 printer,

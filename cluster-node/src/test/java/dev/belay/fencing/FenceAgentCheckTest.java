@@ -6,7 +6,7 @@ import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.config.FenceAgentSettings;
-import dev.belay.fencing.FenceAgentCheck.Seen;
+import dev.belay.fencing.FenceAgentCheck.Result;
 import dev.belay.model.ServerName;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -22,79 +22,79 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Fence agents are looked at before one is needed, and nothing is switched by that. */
 class FenceAgentCheckTest {
-    private static final Duration LIMIT = Duration.ofSeconds(20);
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BRAVO = new ServerName("bravo");
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     private FenceAgentSettings agent(String name, String body) throws IOException {
         return new FenceAgentSettings(
-                AgentScript.in(folder, name, body).toString(), LIMIT, Map.of("ip", "10.0.0.9"));
+                FakeFenceAgent.create(directory, name, body).toString(), TIMEOUT, Map.of("ip", "10.0.0.9"));
     }
 
-    private List<String> actions() throws IOException {
-        return Files.readAllLines(folder.resolve("told")).stream()
+    private List<String> recordedActions() throws IOException {
+        return Files.readAllLines(directory.resolve("told")).stream()
                 .filter(line -> line.startsWith("action="))
                 .toList();
     }
 
-    private static String standard(String status) {
-        return AgentScript.with("on", "off", "reboot", "status").replace("exit 2", status);
+    private static String standardAgentBody(String statusCommand) {
+        return FakeFenceAgent.bodySupporting("on", "off", "reboot", "status").replace("exit 2", statusCommand);
     }
 
     @Test
-    void onlyItsStatusIsAsked() throws Exception {
-        var agent = agent("fence_it", standard("exit 0"));
+    void invokesOnlyMetadataAndStatusActions() throws Exception {
+        var agent = agent("fence_it", standardAgentBody("exit 0"));
 
-        assertThat(new FenceAgentCheck().at(agent, LIMIT).trouble()).isEmpty();
-        assertThat(actions()).containsExactly("action=metadata", "action=status");
+        assertThat(new FenceAgentCheck().test(agent, TIMEOUT).error()).isEmpty();
+        assertThat(recordedActions()).containsExactly("action=metadata", "action=status");
     }
 
     @Test
-    void anAgentThatCannotLogInIsTold() throws Exception {
-        var agent = agent("fence_it", standard("echo 'Login failed'; exit 1"));
+    void reportsLoginFailure() throws Exception {
+        var agent = agent("fence_it", standardAgentBody("echo 'Login failed'; exit 1"));
 
-        assertThat(new FenceAgentCheck().at(agent, LIMIT).trouble())
-                .hasValueSatisfying(why -> assertThat(why).contains("fence_it", "Login failed"));
+        assertThat(new FenceAgentCheck().test(agent, TIMEOUT).error())
+                .hasValueSatisfying(error -> assertThat(error).contains("fence_it", "Login failed"));
     }
 
     @Test
-    void anAgentThatIsMissingOrCutsOnlyStorageIsTold() throws Exception {
-        var missing = new FenceAgentSettings("/no/such/fence_agent", LIMIT, Map.of());
-        var storage = agent("fence_san", AgentScript.with("on", "off", "status"));
+    void reportsMissingAndStorageOnlyAgents() throws Exception {
+        var missingAgent = new FenceAgentSettings("/no/such/fence_agent", TIMEOUT, Map.of());
+        var storageAgent = agent("fence_san", FakeFenceAgent.bodySupporting("on", "off", "status"));
 
-        assertThat(new FenceAgentCheck().at(missing, LIMIT).trouble())
-                .hasValueSatisfying(why -> assertThat(why).contains("could not be run"));
-        assertThat(new FenceAgentCheck().at(storage, LIMIT).trouble())
-                .hasValueSatisfying(why -> assertThat(why).contains("no 'reboot'"));
-        assertThat(actions()).containsOnly("action=metadata");
+        assertThat(new FenceAgentCheck().test(missingAgent, TIMEOUT).error())
+                .hasValueSatisfying(error -> assertThat(error).contains("could not be run"));
+        assertThat(new FenceAgentCheck().test(storageAgent, TIMEOUT).error())
+                .hasValueSatisfying(error -> assertThat(error).contains("no 'reboot'"));
+        assertThat(recordedActions()).containsOnly("action=metadata");
     }
 
     /** It may take every word that it does not know for "off". */
     @Test
-    void aPersonsOwnProgramIsNotCalledBeforeItIsNeeded() throws Exception {
-        assertThat(new FenceAgentCheck().at(agent("own", "exit 0"), LIMIT))
-                .extracting(Seen::asked)
+    void skipsStatusCheckForCustomPrograms() throws Exception {
+        assertThat(new FenceAgentCheck().test(agent("own", "exit 0"), TIMEOUT))
+                .extracting(Result::wasTested)
                 .isEqualTo(false);
-        assertThat(folder.resolve("told")).doesNotExist();
+        assertThat(directory.resolve("told")).doesNotExist();
 
         // Who has no metadata may not know the other words either.
-        assertThat(new FenceAgentCheck().at(agent("fence_own", "exit 0"), LIMIT).asked()).isFalse();
-        assertThat(actions()).containsExactly("action=metadata");
+        assertThat(new FenceAgentCheck().test(agent("fence_own", "exit 0"), TIMEOUT).wasTested()).isFalse();
+        assertThat(recordedActions()).containsExactly("action=metadata");
     }
 
-    private FenceAgentMonitor watch(FenceAgentSettings agent, FenceAgentLock turns) {
-        return watch(agent, turns, program(agent, turns));
+    private FenceAgentMonitor monitor(FenceAgentSettings agent, FenceAgentLock lock) {
+        return monitor(agent, lock, program(agent, lock));
     }
 
-    private static FenceAgentProgram program(FenceAgentSettings agent, FenceAgentLock turns) {
+    private static FenceAgentProgram program(FenceAgentSettings agent, FenceAgentLock lock) {
         return new FenceAgentProgram(
-                Map.of(ALPHA, agent, BRAVO, agent), new FenceAgentMetadata(), turns);
+                Map.of(ALPHA, agent, BRAVO, agent), new FenceAgentMetadata(), lock);
     }
 
-    private FenceAgentMonitor watch(
-            FenceAgentSettings agent, FenceAgentLock turns, FenceAgentProgram orders) {
+    private FenceAgentMonitor monitor(
+            FenceAgentSettings agent, FenceAgentLock lock, FenceAgentProgram program) {
         return new FenceAgentMonitor(
                 new NodeDirectory(
                         ALPHA,
@@ -103,56 +103,56 @@ class FenceAgentCheckTest {
                                 new Node(BRAVO, Role.SERVER, "10.0.0.12", 7355, true, ""))),
                 Map.of(ALPHA, agent, BRAVO, agent),
                 new FenceAgentCheck(),
-                turns,
-                orders,
+                lock,
+                program,
                 _ -> true,
-                new FenceAgentReport(folder));
+                new FenceAgentReport(directory));
     }
 
     @Test
-    void anAgentThatCallsAServerOffWhichAnswersIsForAnotherOne() throws Exception {
-        var agent = agent("fence_it", standard("exit 2"));
+    void distrustsAgentThatReportsLiveServerAsOff() throws Exception {
+        var agent = agent("fence_it", standardAgentBody("exit 2"));
 
-        var turns = new FenceAgentLock();
-        var orders = program(agent, turns);
-        watch(agent, turns, orders).lookAtAll();
+        var lock = new FenceAgentLock();
+        var program = program(agent, lock);
+        monitor(agent, lock, program).checkAll();
 
         // Switching that one off would prove nothing.
-        assertThat(orders.off(BRAVO).get(20, TimeUnit.SECONDS).off()).isFalse();
-        assertThat(actions()).doesNotContain("action=off");
-        assertThat(new FenceAgentReport(folder).read().orElseThrow())
-                .hasEntrySatisfying("bravo", why -> assertThat(why).contains("wrong machine"))
+        assertThat(program.powerOff(BRAVO).get(20, TimeUnit.SECONDS).poweredOff()).isFalse();
+        assertThat(recordedActions()).doesNotContain("action=off");
+        assertThat(new FenceAgentReport(directory).read().orElseThrow())
+                .hasEntrySatisfying("bravo", error -> assertThat(error).contains("wrong machine"))
                 // A node never switches off its own server.
                 .doesNotContainKey("alpha");
     }
 
     @Test
-    void aLookMakesWayForAnOrder() throws Exception {
-        var turns = new FenceAgentLock();
-        var agent = agent("fence_it", standard("exec sleep 600"));
-        var looked = new CompletableFuture<Boolean>();
+    void powerOffPreemptsRunningCheck() throws Exception {
+        var lock = new FenceAgentLock();
+        var agent = agent("fence_it", standardAgentBody("exec sleep 600"));
+        var checkFinished = new CompletableFuture<Boolean>();
         Thread.ofPlatform()
                 .daemon()
                 .start(() -> {
                     try {
-                        watch(agent, turns).lookAtAll();
-                        looked.complete(true);
+                        monitor(agent, lock).checkAll();
+                        checkFinished.complete(true);
                     } catch (InterruptedException e) {
-                        looked.completeExceptionally(e);
+                        checkFinished.completeExceptionally(e);
                     }
                 });
         Awaitility.await()
                 .atMost(Duration.ofSeconds(60))
                 .until(() ->
-                        Files.exists(folder.resolve("told"))
-                                && actions().contains("action=status"));
+                        Files.exists(directory.resolve("told"))
+                                && recordedActions().contains("action=status"));
 
-        turns.beginOrder();
+        lock.beginPowerOff();
 
-        assertThat(looked.get(20, TimeUnit.SECONDS)).isTrue();
-        assertThat(turns.mayLook()).isFalse();
-        turns.endOrder();
-        assertThat(turns.mayLook()).isTrue();
-        assertThat(new FenceAgentReport(folder).read().orElseThrow()).isEmpty();
+        assertThat(checkFinished.get(20, TimeUnit.SECONDS)).isTrue();
+        assertThat(lock.tryBeginCheck()).isFalse();
+        lock.endPowerOff();
+        assertThat(lock.tryBeginCheck()).isTrue();
+        assertThat(new FenceAgentReport(directory).read().orElseThrow()).isEmpty();
     }
 }

@@ -2,7 +2,7 @@ package dev.belay.fencing;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.fencing.FenceAgentMetadata.Said;
+import dev.belay.fencing.FenceAgentMetadata.Descriptor;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Set;
@@ -10,34 +10,34 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class FenceAgentMetadataTest {
-    private static final String CAN =
+    private static final String POWER_AGENT_METADATA =
             "<resource-agent name=\"fence_it\"><actions><action name=\"off\"/><action name=\"reboot\"/></actions></resource-agent>";
 
     @Test
-    void theListOfActionsTells() {
-        assertThat(FenceAgentMetadata.read("<?xml version=\"1.0\" ?>\n" + CAN))
-                .contains(new Said("fence_it", Set.of("off", "reboot")));
-        assertThat(FenceAgentMetadata.read(CAN).orElseThrow().leavesServersRunning()).isFalse();
+    void classifiesAgentBySupportedActions() {
+        assertThat(FenceAgentMetadata.parse("<?xml version=\"1.0\" ?>\n" + POWER_AGENT_METADATA))
+                .contains(new Descriptor("fence_it", Set.of("off", "reboot")));
+        assertThat(FenceAgentMetadata.parse(POWER_AGENT_METADATA).orElseThrow().leavesServersRunning()).isFalse();
         assertThat(
-                        FenceAgentMetadata.read(CAN.replace("reboot", "on"))
+                        FenceAgentMetadata.parse(POWER_AGENT_METADATA.replace("reboot", "on"))
                                 .orElseThrow()
                                 .leavesServersRunning())
                 .isTrue();
     }
 
     @Test
-    void halfAListTellsNothing() {
-        assertThat(FenceAgentMetadata.read("")).isEmpty();
-        assertThat(FenceAgentMetadata.read("cannot do 'metadata'")).isEmpty();
-        assertThat(FenceAgentMetadata.read(CAN.substring(0, CAN.indexOf("reboot")))).isEmpty();
+    void ignoresMissingOrTruncatedMetadata() {
+        assertThat(FenceAgentMetadata.parse("")).isEmpty();
+        assertThat(FenceAgentMetadata.parse("cannot do 'metadata'")).isEmpty();
+        assertThat(FenceAgentMetadata.parse(POWER_AGENT_METADATA.substring(0, POWER_AGENT_METADATA.indexOf("reboot")))).isEmpty();
     }
 
     @Test
-    void noFileIsReadForIt(@TempDir Path folder) throws Exception {
-        var file = Files.writeString(folder.resolve("actions"), "<action name=\"reboot\"/>");
+    void doesNotResolveExternalEntities(@TempDir Path directory) throws Exception {
+        var file = Files.writeString(directory.resolve("actions"), "<action name=\"reboot\"/>");
 
         assertThat(
-                        FenceAgentMetadata.read(
+                        FenceAgentMetadata.parse(
                                 "<resource-agent/><!DOCTYPE a [<!ENTITY e SYSTEM \"%s\">]><actions>&e;</actions>"
                                         .formatted(file.toUri())))
                 .isEmpty();

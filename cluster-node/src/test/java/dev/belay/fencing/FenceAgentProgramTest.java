@@ -22,122 +22,122 @@ class FenceAgentProgramTest {
 
     @TempDir
     @SuppressWarnings("NullAway.Init")
-    Path folder;
+    Path directory;
 
     @Test
-    void anAgentThatSwitchesOffAndThenSeesOffIsBelieved() throws Exception {
+    void succeedsWhenStatusConfirmsPowerOff() throws Exception {
         var result =
-                run("case $action in off) exit 0;; status) exit 2;; esac", Duration.ofSeconds(60));
+                powerOffWithScript("case $action in off) exit 0;; status) exit 2;; esac", Duration.ofSeconds(60));
 
-        assertThat(result.off()).isTrue();
-        assertThat(Files.readString(folder.resolve("told")))
+        assertThat(result.poweredOff()).isTrue();
+        assertThat(Files.readString(directory.resolve("told")))
                 .contains("ip=10.0.0.9\n", "username=admin\n", "action=off\n", "action=status\n");
     }
 
     @Test
-    void anAgentThatSaysOffWhileTheServerIsOnIsNotBelieved() throws Exception {
-        var result = run("exit 0", Duration.ofSeconds(60));
+    void failsWhenServerIsStillOnAfterPowerOff() throws Exception {
+        var result = powerOffWithScript("exit 0", Duration.ofSeconds(60));
 
-        assertThat(result.off()).isFalse();
+        assertThat(result.poweredOff()).isFalse();
         assertThat(result.detail()).contains("accepted 'off'", "'status'", "status 0");
     }
 
     /** A shell that cannot read it ends so, whatever it is asked. */
     @Test
-    void aBrokenProgramIsNotBelieved() throws Exception {
-        var result = run("echo 'Syntax error' >&2; exit 2", Duration.ofSeconds(60));
+    void failsWhenEveryActionExitsWithStatus2() throws Exception {
+        var result = powerOffWithScript("echo 'Syntax error' >&2; exit 2", Duration.ofSeconds(60));
 
-        assertThat(result.off()).isFalse();
+        assertThat(result.poweredOff()).isFalse();
         assertThat(result.detail()).contains("rejected", "Syntax error");
     }
 
     @Test
-    void anAgentThatFailsSaysWhy() throws Exception {
-        var result = run("echo 'Login failed' >&2; exit 1", Duration.ofSeconds(60));
+    void includesAgentOutputInFailure() throws Exception {
+        var result = powerOffWithScript("echo 'Login failed' >&2; exit 1", Duration.ofSeconds(60));
 
-        assertThat(result.off()).isFalse();
+        assertThat(result.poweredOff()).isFalse();
         assertThat(result.detail()).contains("status 1", "Login failed");
     }
 
     @Test
-    void aServerThatIsOffAfterAllIsBelievedToBe() throws Exception {
+    void succeedsWhenOffActionFailsButStatusIsOff() throws Exception {
         var result =
-                run(
+                powerOffWithScript(
                         "case $action in off) echo 'Timed out'; exit 1;; status) exit 2;; esac",
                         Duration.ofSeconds(60));
 
-        assertThat(result.off()).isTrue();
+        assertThat(result.poweredOff()).isTrue();
         assertThat(result.detail()).contains("confirmed", "Timed out");
     }
 
     @Test
-    void anAgentThatCutsOnlyStorageIsNotBelieved() throws Exception {
-        var agents =
+    void rejectsStorageOnlyAgent() throws Exception {
+        var agent =
                 agent(
-                        script("fence_san", AgentScript.with("on", "off", "status")).toString(),
+                        writeScript("fence_san", FakeFenceAgent.bodySupporting("on", "off", "status")).toString(),
                         Duration.ofSeconds(60));
 
-        var result = agents.off(ALPHA).get(30, TimeUnit.SECONDS);
+        var result = agent.powerOff(ALPHA).get(30, TimeUnit.SECONDS);
 
-        assertThat(result.off()).isFalse();
+        assertThat(result.poweredOff()).isFalse();
         assertThat(result.detail()).contains("fence_san", "no 'reboot'");
     }
 
     /** What it says decides whether it is believed (safety.md 15), however soon it has ended. */
     @RepeatedTest(20)
-    void whatAnAgentSaidIsHeardAfterItHasEnded() throws Exception {
+    void capturesOutputOfAgentThatExitsImmediately() throws Exception {
         var call =
-                FenceAgentCall.make(
+                FenceAgentCall.run(
                         new ProcessBuilder("echo", "words"),
                         Map.of(),
                         "metadata",
                         Duration.ofSeconds(60));
 
-        assertThat(call.words().get(1, TimeUnit.MINUTES)).isEqualTo("words");
+        assertThat(call.output().get(1, TimeUnit.MINUTES)).isEqualTo("words");
     }
 
     @Test
-    void anAgentThatCutsThePowerIsBelieved() throws Exception {
-        var agents =
+    void acceptsAgentThatCutsPower() throws Exception {
+        var agent =
                 agent(
-                        script("fence_pdu", AgentScript.with("on", "off", "reboot")).toString(),
+                        writeScript("fence_pdu", FakeFenceAgent.bodySupporting("on", "off", "reboot")).toString(),
                         Duration.ofSeconds(60));
 
-        assertThat(agents.off(ALPHA).get(30, TimeUnit.SECONDS).off()).isTrue();
+        assertThat(agent.powerOff(ALPHA).get(30, TimeUnit.SECONDS).poweredOff()).isTrue();
     }
 
     /** Its status reads back the message that its off has left, whoever has read that. */
     @Test
-    void anAgentThatOnlyLeavesAMessageIsNotEvenCalled() throws Exception {
-        var agents =
+    void rejectsSbdAgentWithoutRunningIt() throws Exception {
+        var agent =
                 agent(
-                        script("fence_sbd", AgentScript.with("on", "off", "status", "reboot"))
+                        writeScript("fence_sbd", FakeFenceAgent.bodySupporting("on", "off", "status", "reboot"))
                                 .toString(),
                         Duration.ofSeconds(60));
 
-        var result = agents.off(ALPHA).get(30, TimeUnit.SECONDS);
+        var result = agent.powerOff(ALPHA).get(30, TimeUnit.SECONDS);
 
-        assertThat(result.off()).isFalse();
+        assertThat(result.poweredOff()).isFalse();
         assertThat(result.detail()).contains("fence_sbd", "only leaves a message");
-        assertThat(folder.resolve("told")).doesNotExist();
+        assertThat(directory.resolve("told")).doesNotExist();
     }
 
     @Test
-    void anAgentThatHangsIsKilled() throws Exception {
-        var result = run("sleep 600", Duration.ofSeconds(1));
+    void killsAgentOnTimeout() throws Exception {
+        var result = powerOffWithScript("sleep 600", Duration.ofSeconds(1));
 
-        assertThat(result.off()).isFalse();
+        assertThat(result.poweredOff()).isFalse();
         assertThat(result.detail()).contains("'off' timed out");
     }
 
     @Test
-    void anAgentThatIsCalledOffIsKilledBeforeItActs() throws Exception {
-        var script = script("echo $$ >\"%s\"; exec sleep 600".formatted(folder.resolve("pid")));
-        var result = agent(script.toString(), Duration.ofSeconds(600)).off(ALPHA);
+    void killsAgentOnCancellation() throws Exception {
+        var script = writeScript("echo $$ >\"%s\"; exec sleep 600".formatted(directory.resolve("pid")));
+        var result = agent(script.toString(), Duration.ofSeconds(600)).powerOff(ALPHA);
         Awaitility.await()
                 .atMost(Duration.ofSeconds(60))
-                .until(() -> Files.exists(folder.resolve("pid")) && !pid().isEmpty());
-        var process = ProcessHandle.of(Long.parseLong(pid())).orElseThrow();
+                .until(() -> Files.exists(directory.resolve("pid")) && !readPid().isEmpty());
+        var process = ProcessHandle.of(Long.parseLong(readPid())).orElseThrow();
 
         result.cancel(true);
 
@@ -145,43 +145,43 @@ class FenceAgentProgramTest {
         assertThat(process.isAlive()).isFalse();
     }
 
-    private String pid() throws IOException {
-        return Files.readString(folder.resolve("pid")).strip();
+    private String readPid() throws IOException {
+        return Files.readString(directory.resolve("pid")).strip();
     }
 
     @Test
-    void aMissingProgramIsNamed() throws Exception {
+    void reportsMissingProgram() throws Exception {
         var result =
                 agent("/no/such/fence_agent", Duration.ofSeconds(1))
-                        .off(ALPHA)
+                        .powerOff(ALPHA)
                         .toCompletableFuture()
                         .get(30, TimeUnit.SECONDS);
 
-        assertThat(result.off()).isFalse();
+        assertThat(result.poweredOff()).isFalse();
         assertThat(result.detail()).contains("/no/such/fence_agent", "could not be run");
     }
 
     @Test
-    void onlyConfiguredServersHaveOne() {
-        var agents = agent("/bin/true", Duration.ofSeconds(1));
+    void handlesOnlyConfiguredServers() {
+        var agent = agent("/bin/true", Duration.ofSeconds(1));
 
-        assertThat(agents.handles(ALPHA)).isTrue();
-        assertThat(agents.handles(new ServerName("bravo"))).isFalse();
+        assertThat(agent.handles(ALPHA)).isTrue();
+        assertThat(agent.handles(new ServerName("bravo"))).isFalse();
     }
 
-    private FenceAgent.Result run(String body, Duration timeout) throws Exception {
-        return agent(script(body).toString(), timeout)
-                .off(ALPHA)
+    private FenceAgent.Result powerOffWithScript(String body, Duration timeout) throws Exception {
+        return agent(writeScript(body).toString(), timeout)
+                .powerOff(ALPHA)
                 .toCompletableFuture()
                 .get(30, TimeUnit.SECONDS);
     }
 
-    private Path script(String body) throws IOException {
-        return script("test-agent", body);
+    private Path writeScript(String body) throws IOException {
+        return writeScript("test-agent", body);
     }
 
-    private Path script(String name, String body) throws IOException {
-        return AgentScript.in(folder, name, body);
+    private Path writeScript(String name, String body) throws IOException {
+        return FakeFenceAgent.create(directory, name, body);
     }
 
     private static FenceAgentProgram agent(String program, Duration timeout) {

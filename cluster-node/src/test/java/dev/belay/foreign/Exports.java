@@ -42,21 +42,21 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
     }
 
     /** For tests in other modules: FORMAT DIRECTORY DISK NAME MAC. Prints the path to import. */
-    public static void main(String[] words) throws IOException {
+    public static void main(String[] args) throws IOException {
         System.out.println(
-                new Exports(Path.of(words[1]), Path.of(words[2]), words[3], words[4], true)
-                        .write(Format.valueOf(words[0])));
+                new Exports(Path.of(args[1]), Path.of(args[2]), args[3], args[4], true)
+                        .write(Format.valueOf(args[0])));
     }
 
     /** Returns the path to import. */
     public Path write(Format format) throws IOException {
         Files.createDirectories(directory);
         return switch (format) {
-            case OVA -> ova();
-            case OVF -> ovf();
+            case OVA -> writeOva();
+            case OVF -> writeOvf();
             case VMX -> {
                 convert(disk, "base.vmdk", "vmdk", "-o", "subformat=monolithicFlat");
-                img(
+                runQemuImg(
                         "create",
                         "-f",
                         "vmdk",
@@ -65,23 +65,23 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
                         "-b",
                         "base.vmdk",
                         path("base-000001.vmdk"));
-                yield Files.write(directory.resolve("vm.vmx"), files("base-000001.vmdk").vmx());
+                yield Files.write(directory.resolve("vm.vmx"), descriptions("base-000001.vmdk").vmx());
             }
-            case HYPER_V -> hyperV();
+            case HYPER_V -> writeHyperV();
             case HYPER_V_XML -> {
                 convert(disk, "Virtual Hard Disks/c.vhd", "vpc", "-o", "force_size=on");
-                Files.write(machines().resolve("vm.xml"), files("D:\\VMs\\c.vhd").hyperVXml());
+                Files.write(hyperVMachinesDirectory().resolve("vm.xml"), descriptions("D:\\VMs\\c.vhd").hyperVXml());
                 yield directory;
             }
-            case XVA -> xva(ZstdCompressorOutputStream::new, ".xxhash");
+            case XVA -> writeXva(ZstdCompressorOutputStream::new, ".xxhash");
             case PROXMOX -> {
                 convert(disk, "vm-100-disk-0.raw", "raw");
                 yield Files.write(
-                        directory.resolve("100.conf"), files("vm-100-disk-0.raw").proxmox());
+                        directory.resolve("100.conf"), descriptions("vm-100-disk-0.raw").proxmox());
             }
             case LIBVIRT -> {
                 convert(disk, "base.qcow2", "qcow2");
-                img(
+                runQemuImg(
                         "create",
                         "-u",
                         "-f",
@@ -93,19 +93,19 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
                         path("top.qcow2"),
                         "" + Files.size(disk));
                 yield Files.write(
-                        directory.resolve("vm.xml"), files("/old/host/top.qcow2").libvirt());
+                        directory.resolve("vm.xml"), descriptions("/old/host/top.qcow2").libvirt());
             }
         };
     }
 
-    public ForeignFiles files(String diskFile) throws IOException {
-        return new ForeignFiles(name, 384, mac, "LAN", diskFile, Files.size(disk), uefi);
+    public TestVmDescriptions descriptions(String diskFile) throws IOException {
+        return new TestVmDescriptions(name, 384, mac, "LAN", diskFile, Files.size(disk), uefi);
     }
 
-    private Path ova() throws IOException {
+    private Path writeOva() throws IOException {
         var vmdk = convert(disk, "disk.vmdk", "vmdk", "-o", "subformat=streamOptimized");
         var members = new LinkedHashMap<String, byte[]>();
-        members.put("vm.ovf", files("disk.vmdk").ovf());
+        members.put("vm.ovf", descriptions("disk.vmdk").ovf());
         members.put("disk.vmdk", Files.readAllBytes(vmdk));
         var manifest = new StringBuilder();
         members.forEach((file, bytes) ->
@@ -115,58 +115,58 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
         var ova = directory.resolve("vm.ova");
         try (var tar = new TarArchiveOutputStream(Files.newOutputStream(ova))) {
             for (var member : members.entrySet()) {
-                add(tar, member.getKey(), member.getValue());
+                addEntry(tar, member.getKey(), member.getValue());
             }
         }
         return ova;
     }
 
-    private Path ovf() throws IOException {
+    private Path writeOvf() throws IOException {
         var vmdk = convert(disk, "disk.vmdk", "vmdk");
-        assertThat(Tool.run(Duration.ofMinutes(5), List.of("gzip", "-1", vmdk.toString())).ok())
+        assertThat(Tool.run(Duration.ofMinutes(5), List.of("gzip", "-1", vmdk.toString())).isSuccess())
                 .isTrue();
-        return Files.write(directory.resolve("vm.ovf"), files("disk.vmdk.gz").ovf());
+        return Files.write(directory.resolve("vm.ovf"), descriptions("disk.vmdk.gz").ovf());
     }
 
     /** The base disk alone is unusable, so the checkpoint has to be applied. */
-    private Path hyperV() throws IOException {
-        var older = convert(disk, "older.raw", "raw");
-        try (var file = new RandomAccessFile(older.toFile(), "rw")) {
+    private Path writeHyperV() throws IOException {
+        var outdatedDisk = convert(disk, "older.raw", "raw");
+        try (var file = new RandomAccessFile(outdatedDisk.toFile(), "rw")) {
             var noise = new byte[2 * MIB + 1536];
             new Random(1).nextBytes(noise);
             file.write(noise);
             file.seek(file.length() - 3 * MIB);
             file.write(noise);
         }
-        var base = convert(older, "Virtual Hard Disks/c.vhdx", "vhdx");
-        VhdxWriter.checkpoint(base.resolveSibling("c_1.avhdx"), base, older, disk);
-        Files.delete(older);
-        Files.write(machines().resolve("vm.vmcx"), files("D:\\VMs\\c_1.avhdx").vmcx());
+        var base = convert(outdatedDisk, "Virtual Hard Disks/c.vhdx", "vhdx");
+        VhdxWriter.writeCheckpoint(base.resolveSibling("c_1.avhdx"), base, outdatedDisk, disk);
+        Files.delete(outdatedDisk);
+        Files.write(hyperVMachinesDirectory().resolve("vm.vmcx"), descriptions("D:\\VMs\\c_1.avhdx").vmcx());
         return directory;
     }
 
-    private Path machines() throws IOException {
+    private Path hyperVMachinesDirectory() throws IOException {
         return Files.createDirectories(directory.resolve("Virtual Machines"));
     }
 
     public interface Compression {
-        OutputStream around(OutputStream out) throws IOException;
+        OutputStream wrap(OutputStream out) throws IOException;
     }
 
     /** Omits chunks of zeros, and has an empty keep-alive chunk after the first. */
-    public Path xva(Compression compression, String checksum) throws IOException {
+    public Path writeXva(Compression compression, String checksumSuffix) throws IOException {
         var xva = Files.createDirectories(directory).resolve("vm.xva");
-        try (var tar = new TarArchiveOutputStream(compression.around(Files.newOutputStream(xva)));
+        try (var tar = new TarArchiveOutputStream(compression.wrap(Files.newOutputStream(xva)));
                 var in = Files.newInputStream(disk)) {
-            add(tar, "ova.xml", files("").xva());
-            long chunks = Files.size(disk) / MIB;
-            for (int k = 0; k < chunks; k++) {
+            addEntry(tar, "ova.xml", descriptions("").xva());
+            long chunkCount = Files.size(disk) / MIB;
+            for (int i = 0; i < chunkCount; i++) {
                 var chunk = in.readNBytes(MIB);
-                if (k == 0) {
-                    addChunk(tar, 0, chunk, checksum);
-                    addChunk(tar, 1, new byte[0], checksum);
-                } else if (k == chunks - 1 || !Arrays.equals(chunk, new byte[MIB])) {
-                    addChunk(tar, k + 1, chunk, checksum);
+                if (i == 0) {
+                    addChunk(tar, 0, chunk, checksumSuffix);
+                    addChunk(tar, 1, new byte[0], checksumSuffix);
+                } else if (i == chunkCount - 1 || !Arrays.equals(chunk, new byte[MIB])) {
+                    addChunk(tar, i + 1, chunk, checksumSuffix);
                 }
             }
         }
@@ -174,22 +174,22 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
     }
 
     private static void addChunk(
-            TarArchiveOutputStream tar, int number, byte[] chunk, String checksum)
+            TarArchiveOutputStream tar, int number, byte[] chunk, String checksumSuffix)
             throws IOException {
-        var name = "%s/%08d".formatted(ForeignFiles.XVA_DISK, number);
-        var sum =
-                checksum.equals(".xxhash")
+        var name = "%s/%08d".formatted(TestVmDescriptions.XVA_DISK, number);
+        var digest =
+                checksumSuffix.equals(".xxhash")
                         ? "%016X"
                                 .formatted(
                                         XXHashFactory.fastestInstance()
                                                 .hash64()
                                                 .hash(chunk, 0, chunk.length, 0))
                         : DigestUtils.sha1Hex(chunk);
-        add(tar, name, chunk);
-        add(tar, name + checksum, sum.getBytes(StandardCharsets.US_ASCII));
+        addEntry(tar, name, chunk);
+        addEntry(tar, name + checksumSuffix, digest.getBytes(StandardCharsets.US_ASCII));
     }
 
-    private static void add(TarArchiveOutputStream tar, String name, byte[] content)
+    private static void addEntry(TarArchiveOutputStream tar, String name, byte[] content)
             throws IOException {
         var entry = new TarArchiveEntry(name);
         entry.setSize(content.length);
@@ -207,19 +207,19 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
             throws IOException {
         var target = directory.resolve(file);
         Files.createDirectories(target.getParent());
-        var words = new ArrayList<>(List.of("convert", "-f", "raw", "-O", format));
-        words.addAll(List.of(options));
-        words.addAll(List.of(raw.toString(), target.toString()));
-        img(words.toArray(String[]::new));
+        var args = new ArrayList<>(List.of("convert", "-f", "raw", "-O", format));
+        args.addAll(List.of(options));
+        args.addAll(List.of(raw.toString(), target.toString()));
+        runQemuImg(args.toArray(String[]::new));
         return target;
     }
 
-    public static void img(String... words) {
+    public static void runQemuImg(String... args) {
         var result =
                 Tool.run(
                         Duration.ofMinutes(5),
-                        Stream.concat(Stream.of(System.getenv("BELAY_QEMU_IMG")), Stream.of(words))
+                        Stream.concat(Stream.of(System.getenv("BELAY_QEMU_IMG")), Stream.of(args))
                                 .toList());
-        assertThat(result.ok()).as(result.output()).isTrue();
+        assertThat(result.isSuccess()).as(result.output()).isTrue();
     }
 }

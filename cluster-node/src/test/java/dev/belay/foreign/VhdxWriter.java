@@ -17,24 +17,24 @@ import java.util.zip.CRC32C;
 @SuppressWarnings("ByteBufferBackingArray") // All buffers here wrap whole arrays.
 public final class VhdxWriter {
     private static final int MIB = 1 << 20;
-    private static final int SECTOR = 512;
-    private static final int GROUP = 4096;
+    private static final int SECTOR_BYTES = 512;
+    private static final int BLOCKS_PER_GROUP = 4096;
 
     private VhdxWriter() {}
 
     /** Returns the GUID by which a child refers to this file. */
     public static UUID dataWriteGuid(Path vhdx) throws IOException {
         try (var in = Files.newInputStream(vhdx)) {
-            var head = little(in.readNBytes(192 << 10));
-            int at =
-                    head.getLong((64 << 10) + 8) > head.getLong((128 << 10) + 8)
+            var header = littleEndian(in.readNBytes(192 << 10));
+            int offset =
+                    header.getLong((64 << 10) + 8) > header.getLong((128 << 10) + 8)
                             ? 64 << 10
                             : 128 << 10;
             return new UUID(
-                    Integer.toUnsignedLong(head.getInt(at + 32)) << 32
-                            | Short.toUnsignedLong(head.getShort(at + 36)) << 16
-                            | Short.toUnsignedLong(head.getShort(at + 38)),
-                    Long.reverseBytes(head.getLong(at + 40)));
+                    Integer.toUnsignedLong(header.getInt(offset + 32)) << 32
+                            | Short.toUnsignedLong(header.getShort(offset + 36)) << 16
+                            | Short.toUnsignedLong(header.getShort(offset + 38)),
+                    Long.reverseBytes(header.getLong(offset + 40)));
         }
     }
 
@@ -44,115 +44,115 @@ public final class VhdxWriter {
      *
      * @param parent the VHDX that has the content of {@code before}
      */
-    public static void checkpoint(Path target, Path parent, Path before, Path after)
+    public static void writeCheckpoint(Path target, Path parent, Path before, Path after)
             throws IOException {
-        var head = little(new byte[4 * MIB]);
-        head.put(0, "vhdxfile".getBytes(StandardCharsets.US_ASCII));
+        var header = littleEndian(new byte[4 * MIB]);
+        header.put(0, "vhdxfile".getBytes(StandardCharsets.US_ASCII));
         putGuid(
-                head,
+                header,
                 (64 << 10) + 32,
                 UUID.nameUUIDFromBytes(target.toString().getBytes(StandardCharsets.UTF_8))
                         .toString());
-        seal(head, 64 << 10, 4 << 10, "head");
-        int regions = 192 << 10;
-        head.putInt(regions + 8, 2);
-        putGuid(head, regions + 16, "2dc27766-f623-4200-9d64-115e9bfd4a08");
-        head.putLong(regions + 32, 2 * MIB).putInt(regions + 40, MIB);
-        putGuid(head, regions + 48, "8b7ca206-4790-4b9a-b8fe-575f050f886e");
-        head.putLong(regions + 64, MIB).putInt(regions + 72, MIB);
-        seal(head, regions, 64 << 10, "regi");
-        metadata(head, Files.size(after), parent);
+        putSignatureAndChecksum(header, 64 << 10, 4 << 10, "head");
+        int regionTableOffset = 192 << 10;
+        header.putInt(regionTableOffset + 8, 2);
+        putGuid(header, regionTableOffset + 16, "2dc27766-f623-4200-9d64-115e9bfd4a08");
+        header.putLong(regionTableOffset + 32, 2 * MIB).putInt(regionTableOffset + 40, MIB);
+        putGuid(header, regionTableOffset + 48, "8b7ca206-4790-4b9a-b8fe-575f050f886e");
+        header.putLong(regionTableOffset + 64, MIB).putInt(regionTableOffset + 72, MIB);
+        putSignatureAndChecksum(header, regionTableOffset, 64 << 10, "regi");
+        putMetadata(header, Files.size(after), parent);
         try (var out = new RandomAccessFile(target.toFile(), "rw");
-                var older = Files.newInputStream(before);
-                var newer = Files.newInputStream(after)) {
-            out.setLength(head.limit());
+                var oldData = Files.newInputStream(before);
+                var newData = Files.newInputStream(after)) {
+            out.setLength(header.limit());
             var bitmap = new BitSet();
             for (int block = 0; block < Files.size(after) / MIB; block++) {
-                head.putLong(
+                header.putLong(
                         2 * MIB + 8 * block,
-                        block(out, block, older.readNBytes(MIB), newer.readNBytes(MIB), bitmap));
+                        writeBlock(out, block, oldData.readNBytes(MIB), newData.readNBytes(MIB), bitmap));
             }
-            head.putLong(2 * MIB + 8 * GROUP, 3 * MIB | 6).put(3 * MIB, bitmap.toByteArray());
+            header.putLong(2 * MIB + 8 * BLOCKS_PER_GROUP, 3 * MIB | 6).put(3 * MIB, bitmap.toByteArray());
             out.seek(0);
-            out.write(head.array());
+            out.write(header.array());
         }
     }
 
     /** Returns the block's entry in the table. */
-    private static long block(
-            RandomAccessFile out, int block, byte[] older, byte[] newer, BitSet bitmap)
+    private static long writeBlock(
+            RandomAccessFile out, int block, byte[] oldData, byte[] newData, BitSet bitmap)
             throws IOException {
-        if (Arrays.equals(older, newer)) {
+        if (Arrays.equals(oldData, newData)) {
             return 0;
         }
-        if (Arrays.equals(newer, new byte[MIB])) {
+        if (Arrays.equals(newData, new byte[MIB])) {
             return 2;
         }
-        boolean isWhole = true;
-        for (int at = 0; at < MIB; at += SECTOR) {
-            if (Arrays.equals(older, at, at + SECTOR, newer, at, at + SECTOR)) {
+        boolean isFullyPresent = true;
+        for (int offset = 0; offset < MIB; offset += SECTOR_BYTES) {
+            if (Arrays.equals(oldData, offset, offset + SECTOR_BYTES, newData, offset, offset + SECTOR_BYTES)) {
                 // A reader must ignore the sectors that the bitmap leaves out.
-                Arrays.fill(newer, at, at + SECTOR, (byte) 0x55);
-                isWhole = false;
+                Arrays.fill(newData, offset, offset + SECTOR_BYTES, (byte) 0x55);
+                isFullyPresent = false;
             } else {
-                bitmap.set(block * (MIB / SECTOR) + at / SECTOR);
+                bitmap.set(block * (MIB / SECTOR_BYTES) + offset / SECTOR_BYTES);
             }
         }
-        long place = out.length();
-        out.seek(place);
-        out.write(newer);
-        return place | (isWhole ? 6 : 7);
+        long fileOffset = out.length();
+        out.seek(fileOffset);
+        out.write(newData);
+        return fileOffset | (isFullyPresent ? 6 : 7);
     }
 
-    private static void metadata(ByteBuffer head, long size, Path parent) throws IOException {
-        var items =
+    private static void putMetadata(ByteBuffer header, long size, Path parent) throws IOException {
+        var itemGuids =
                 List.of(
                         "caa16737-fa36-4d43-b3b6-33f0aa44e76b",
                         "2fa54224-cd1b-4876-b211-5dbed83bf4b8",
                         "8141bf1d-a96f-4709-ba47-f233a8faab5f",
                         "a8d35f2d-b30b-454d-abf7-d3d84834ab0c");
-        head.put(MIB, "metadata".getBytes(StandardCharsets.US_ASCII)).putShort(MIB + 10, (short) 4);
-        int first = 64 << 10;
-        for (int k = 0; k < items.size(); k++) {
-            putGuid(head, MIB + 32 + 32 * k, items.get(k));
-            head.putInt(MIB + 48 + 32 * k, first + 8 * k).putInt(MIB + 52 + 32 * k, 8);
+        header.put(MIB, "metadata".getBytes(StandardCharsets.US_ASCII)).putShort(MIB + 10, (short) 4);
+        int firstItemOffset = 64 << 10;
+        for (int i = 0; i < itemGuids.size(); i++) {
+            putGuid(header, MIB + 32 + 32 * i, itemGuids.get(i));
+            header.putInt(MIB + 48 + 32 * i, firstItemOffset + 8 * i).putInt(MIB + 52 + 32 * i, 8);
         }
-        head.putInt(MIB + first, MIB).putInt(MIB + first + 4, 2);
-        head.putLong(MIB + first + 8, size).putInt(MIB + first + 16, SECTOR);
-        int locator = MIB + first + 24;
-        head.putShort(locator + 18, (short) 2);
-        var texts =
+        header.putInt(MIB + firstItemOffset, MIB).putInt(MIB + firstItemOffset + 4, 2);
+        header.putLong(MIB + firstItemOffset + 8, size).putInt(MIB + firstItemOffset + 16, SECTOR_BYTES);
+        int locatorOffset = MIB + firstItemOffset + 24;
+        header.putShort(locatorOffset + 18, (short) 2);
+        var keysAndValues =
                 List.of(
                         "parent_linkage",
                         "{" + dataWriteGuid(parent) + "}",
                         "relative_path",
                         ".\\" + parent.getFileName());
-        for (int k = 0; k < texts.size(); k++) {
-            var bytes = texts.get(k).getBytes(StandardCharsets.UTF_16LE);
-            int entry = locator + 20 + 12 * (k / 2);
-            head.putInt(entry + 4 * (k % 2), 512 * (k + 1))
-                    .putShort(entry + 8 + 2 * (k % 2), (short) bytes.length)
-                    .put(locator + 512 * (k + 1), bytes);
+        for (int i = 0; i < keysAndValues.size(); i++) {
+            var bytes = keysAndValues.get(i).getBytes(StandardCharsets.UTF_16LE);
+            int entryOffset = locatorOffset + 20 + 12 * (i / 2);
+            header.putInt(entryOffset + 4 * (i % 2), 512 * (i + 1))
+                    .putShort(entryOffset + 8 + 2 * (i % 2), (short) bytes.length)
+                    .put(locatorOffset + 512 * (i + 1), bytes);
         }
     }
 
-    private static void seal(ByteBuffer head, int at, int length, String signature) {
-        head.put(at, signature.getBytes(StandardCharsets.US_ASCII));
+    private static void putSignatureAndChecksum(ByteBuffer header, int offset, int length, String signature) {
+        header.put(offset, signature.getBytes(StandardCharsets.US_ASCII));
         var crc = new CRC32C();
-        crc.update(head.array(), at, length);
-        head.putInt(at + 4, (int) crc.getValue());
+        crc.update(header.array(), offset, length);
+        header.putInt(offset + 4, (int) crc.getValue());
     }
 
-    private static void putGuid(ByteBuffer head, int at, String text) {
+    private static void putGuid(ByteBuffer header, int offset, String text) {
         var guid = UUID.fromString(text);
         long high = guid.getMostSignificantBits();
-        head.putInt(at, (int) (high >> 32))
-                .putShort(at + 4, (short) (high >> 16))
-                .putShort(at + 6, (short) high)
-                .putLong(at + 8, Long.reverseBytes(guid.getLeastSignificantBits()));
+        header.putInt(offset, (int) (high >> 32))
+                .putShort(offset + 4, (short) (high >> 16))
+                .putShort(offset + 6, (short) high)
+                .putLong(offset + 8, Long.reverseBytes(guid.getLeastSignificantBits()));
     }
 
-    private static ByteBuffer little(byte[] bytes) {
+    private static ByteBuffer littleEndian(byte[] bytes) {
         return ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
     }
 }

@@ -12,12 +12,12 @@ import java.util.Map;
 /** Writes a .vmcx file with one key table and without checksums. */
 @SuppressWarnings("ByteBufferBackingArray") // Every buffer here covers a whole array.
 final class VmcxWriter {
-    static final int LIST = 0x2000;
-    static final int TABLE = 0x3000;
-    static final int FIRST_KEY = TABLE + 10;
+    static final int OBJECT_LIST_OFFSET = 0x2000;
+    static final int KEY_TABLE_OFFSET = 0x3000;
+    static final int FIRST_KEY_OFFSET = KEY_TABLE_OFFSET + 10;
 
     private final ByteBuffer file = ByteBuffer.allocate(0x10000).order(ByteOrder.LITTLE_ENDIAN);
-    private final Map<String, Integer> offsets = new HashMap<>();
+    private final Map<String, Integer> keyOffsets = new HashMap<>();
 
     private VmcxWriter() {}
 
@@ -26,11 +26,11 @@ final class VmcxWriter {
         var writer = new VmcxWriter();
         var file = writer.file;
         file.putInt(0x01282014).putInt(0).putShort((short) 1).putInt(0x400);
-        file.position(TABLE).putShort((short) 2).putShort((short) 1).putShort((short) 1).putInt(0);
+        file.position(KEY_TABLE_OFFSET).putShort((short) 2).putShort((short) 1).putShort((short) 1).putInt(0);
         settings.forEach((path, value) -> writer.add("configuration/" + path, value));
         int end = file.position();
-        file.position(LIST).putInt(0x01110001).putInt(1);
-        addObject(file, 2, TABLE, end - TABLE);
+        file.position(OBJECT_LIST_OFFSET).putInt(0x01110001).putInt(1);
+        addObject(file, 2, KEY_TABLE_OFFSET, end - KEY_TABLE_OFFSET);
         return Arrays.copyOf(file.array(), end);
     }
 
@@ -41,29 +41,29 @@ final class VmcxWriter {
 
     private void add(String path, Object value) {
         switch (value) {
-            case Integer number -> key(path, 3, bytes(8).putLong(number));
-            case Boolean flag -> key(path, 8, bytes(4).putInt(flag ? 1 : 0));
+            case Integer number -> writeKey(path, 3, allocate(8).putLong(number));
+            case Boolean flag -> writeKey(path, 8, allocate(4).putInt(flag ? 1 : 0));
             default -> {
                 var text = value.toString().getBytes(UTF_16LE);
-                key(path, 6, bytes(4 + text.length).putInt(text.length).put(text));
+                writeKey(path, 6, allocate(4 + text.length).putInt(text.length).put(text));
             }
         }
     }
 
-    private void key(String path, int type, ByteBuffer value) {
+    private void writeKey(String path, int type, ByteBuffer value) {
         int slash = path.lastIndexOf('/');
         var parent = path.substring(0, Math.max(0, slash));
-        if (slash > 0 && !offsets.containsKey(parent)) {
-            key(parent, 9, bytes(12));
+        if (slash > 0 && !keyOffsets.containsKey(parent)) {
+            writeKey(parent, 9, allocate(12));
         }
         var name = (path.substring(slash + 1) + "\0").getBytes(UTF_8);
-        offsets.put(path, file.position() - TABLE);
+        keyOffsets.put(path, file.position() - KEY_TABLE_OFFSET);
         file.putShort((short) type).putInt(21 + name.length + value.capacity());
-        file.putShort((short) (slash > 0 ? 1 : 0)).putInt(offsets.getOrDefault(parent, 0));
+        file.putShort((short) (slash > 0 ? 1 : 0)).putInt(keyOffsets.getOrDefault(parent, 0));
         file.putLong(0).put((byte) name.length).put(name).put(value.array());
     }
 
-    private static ByteBuffer bytes(int count) {
+    private static ByteBuffer allocate(int count) {
         return ByteBuffer.allocate(count).order(ByteOrder.LITTLE_ENDIAN);
     }
 }

@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** What is made of the words of smartctl. */
 class DriveSensorTest {
-    private static final String TWO_DRIVES =
+    private static final String SCAN_OUTPUT =
             """
             {"json_format_version": [1, 0],
              "smartctl": {"version": [7, 4], "exit_status": 0},
@@ -22,7 +22,7 @@ class DriveSensorTest {
                {"name": "/dev/sda", "info_name": "/dev/sda", "type": "scsi", "protocol": "SCSI"},
                {"name": "/dev/nvme0", "info_name": "/dev/nvme0", "type": "nvme", "protocol": "NVMe"}]}
             """;
-    private static final String ATA =
+    private static final String ATA_OUTPUT =
             """
             {"smartctl": {"version": [7, 4], "exit_status": %d},
              "device": {"name": "/dev/sda", "type": "sat", "protocol": "ATA"},
@@ -31,7 +31,7 @@ class DriveSensorTest {
                {"id": 5, "name": "Reallocated_Sector_Ct", "value": 100, "thresh": 10, "raw": {"value": 8, "string": "8"}},
                {"id": 197, "name": "Current_Pending_Sector", "value": 100, "thresh": 0, "raw": {"value": %d, "string": "-"}}]}}
             """;
-    private static final String NVME =
+    private static final String NVME_OUTPUT =
             """
             {"smartctl": {"version": [7, 4], "exit_status": 0},
              "smart_status": {"passed": %1$s, "nvme": {"value": %2$d}},
@@ -39,42 +39,42 @@ class DriveSensorTest {
             """;
 
     /** By the last word of the command. */
-    private final Map<String, String> answers = new HashMap<>(Map.of("--scan", TWO_DRIVES));
+    private final Map<String, String> outputs = new HashMap<>(Map.of("--scan", SCAN_OUTPUT));
 
     /** A drive with SATA that is asked as one with SCSI says nothing of its health. */
-    private List<Component> look() {
+    private List<Component> poll() {
         return new DriveSensor(command ->
                 command.contains("--device=scsi")
                         ? "{\"smartctl\": {}}"
-                        : answers.getOrDefault(command.getLast(), ""))
-                .look();
+                        : outputs.getOrDefault(command.getLast(), ""))
+                .poll();
     }
 
     @Test
-    void eachDriveSpeaksForItself() {
-        answers.put("/dev/sda", ATA.formatted(8, "false", 0));
-        answers.put("/dev/nvme0", NVME.formatted("true", 0));
-        assertThat(look()).extracting(Component::name).containsExactly("/dev/sda", "/dev/nvme0");
-        assertThat(look())
+    void reportsHealthOfEachDrive() {
+        outputs.put("/dev/sda", ATA_OUTPUT.formatted(8, "false", 0));
+        outputs.put("/dev/nvme0", NVME_OUTPUT.formatted("true", 0));
+        assertThat(poll()).extracting(Component::name).containsExactly("/dev/sda", "/dev/nvme0");
+        assertThat(poll())
                 .extracting(Component::health)
                 .containsExactly(Health.FAILED, Health.HEALTHY);
     }
 
     @Test
-    void sectorsThatCannotBeReadDegradeIt() {
-        answers.put("/dev/sda", ATA.formatted(0, "true", 0));
-        assertThat(look().getFirst().health()).isEqualTo(Health.HEALTHY);
-        answers.put("/dev/sda", ATA.formatted(0, "true", 16));
-        assertThat(look().getFirst().health()).isEqualTo(Health.DEGRADED);
-        assertThat(look().getFirst().why()).contains("unreadable", "16");
+    void reportsDriveWithUnreadableSectorsAsDegraded() {
+        outputs.put("/dev/sda", ATA_OUTPUT.formatted(0, "true", 0));
+        assertThat(poll().getFirst().health()).isEqualTo(Health.HEALTHY);
+        outputs.put("/dev/sda", ATA_OUTPUT.formatted(0, "true", 16));
+        assertThat(poll().getFirst().health()).isEqualTo(Health.DEGRADED);
+        assertThat(poll().getFirst().reason()).contains("unreadable", "16");
     }
 
     /** Each bit of its warning makes smartctl say that it has not passed. */
     @ParameterizedTest
     @CsvSource({"2, HEALTHY", "1, FAILED", "6, FAILED"})
-    void aDriveThatIsWarmIsNotDying(int warnings, Health health) {
-        answers.put("/dev/nvme0", NVME.formatted("false", warnings));
-        assertThat(look().getLast().health()).isEqualTo(health);
+    void temperatureWarningAloneDoesNotFailNvmeDrive(int warningBits, Health health) {
+        outputs.put("/dev/nvme0", NVME_OUTPUT.formatted("false", warningBits));
+        assertThat(poll().getLast().health()).isEqualTo(health);
     }
 
     @ParameterizedTest
@@ -88,10 +88,10 @@ class DriveSensorTest {
                 "{\"smart_status\": {\"passed\": \"yes\"}}",
                 "{\"smartctl\": {\"exit_status\": 2, \"messages\": [{\"string\": \"Permission denied\"}]}}"
             })
-    void whatSaysNothingIsUnknown(String words) {
-        answers.put("/dev/sda", words);
-        assertThat(look().getFirst().health()).isEqualTo(Health.UNKNOWN);
-        answers.put("--scan", words);
-        assertThat(look()).extracting(Component::health).containsExactly(Health.UNKNOWN);
+    void reportsUnknownForUnusableOutput(String output) {
+        outputs.put("/dev/sda", output);
+        assertThat(poll().getFirst().health()).isEqualTo(Health.UNKNOWN);
+        outputs.put("--scan", output);
+        assertThat(poll()).extracting(Component::health).containsExactly(Health.UNKNOWN);
     }
 }

@@ -18,83 +18,83 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** What is made of the kernel's files, also of those that are missing or odd. */
 class KernelSensorsTest {
-    private static final String HUGE = "9".repeat(100_000);
+    private static final String OVERLONG_VALUE = "9".repeat(100_000);
 
     @TempDir private Path root;
-    private Tree tree;
+    private FakeKernelFiles files;
 
     @BeforeEach
-    void noFiles() {
-        tree = new Tree(root);
+    void setUp() {
+        files = new FakeKernelFiles(root);
     }
 
-    private static Component only(Sensor sensor) {
-        assertThat(sensor.look()).hasSize(1);
-        return sensor.look().getFirst();
+    private static Component pollSingle(Sensor sensor) {
+        assertThat(sensor.poll()).hasSize(1);
+        return sensor.poll().getFirst();
     }
 
     @Nested
     class Memory {
-        private static final String CONTROLLER = "sys/devices/system/edac/mc/mc0/";
+        private static final String CONTROLLER_DIR = "sys/devices/system/edac/mc/mc0/";
 
-        private void counts(long corrected, long lost) {
-            tree.with(CONTROLLER + "ce_count", Long.toString(corrected))
-                    .with(CONTROLLER + "ue_count", Long.toString(lost));
+        private void setErrorCounts(long corrected, long uncorrected) {
+            files.write(CONTROLLER_DIR + "ce_count", Long.toString(corrected))
+                    .write(CONTROLLER_DIR + "ue_count", Long.toString(uncorrected));
         }
 
         @Test
-        void withoutCountersItIsUnknown() {
-            assertThat(only(new MemorySensor(root)).health()).isEqualTo(Health.UNKNOWN);
+        void reportsUnknownWithoutCounters() {
+            assertThat(pollSingle(new MemorySensor(root)).health()).isEqualTo(Health.UNKNOWN);
         }
 
         @ParameterizedTest
         @ValueSource(strings = {"", "many", "-", "1 2", HUGE_NUMBER})
-        void oddCountersAreUnknown(String text) {
-            tree.with(CONTROLLER + "ce_count", text).with(CONTROLLER + "ue_count", "0");
-            assertThat(only(new MemorySensor(root)).health()).isEqualTo(Health.UNKNOWN);
+        void reportsUnknownForMalformedCounters(String text) {
+            files.write(CONTROLLER_DIR + "ce_count", text).write(CONTROLLER_DIR + "ue_count", "0");
+            assertThat(pollSingle(new MemorySensor(root)).health()).isEqualTo(Health.UNKNOWN);
         }
 
         private static final String HUGE_NUMBER = "99999999999999999999";
 
         @Test
-        void manyCorrectedErrorsInADayDegradeIt() {
-            counts(5000, 0);
+        void reportsDegradedAfterTooManyCorrectedErrorsInOneDay() {
+            setErrorCounts(5000, 0);
             var sensor = new MemorySensor(root);
-            assertThat(sensor.look().getFirst().health())
+            assertThat(sensor.poll().getFirst().health())
                     .as("nobody knows when they were")
                     .isEqualTo(Health.HEALTHY);
-            counts(5000 + MemorySensor.USUAL, 0);
-            assertThat(sensor.look().getFirst().health()).isEqualTo(Health.HEALTHY);
-            counts(5001 + MemorySensor.USUAL, 0);
-            assertThat(sensor.look().getFirst().health()).isEqualTo(Health.DEGRADED);
-            for (int look = 0; look < MemorySensor.LOOKS_A_DAY; look++) {
-                sensor.look();
+            setErrorCounts(5000 + MemorySensor.MAX_CORRECTED_ERRORS_PER_DAY, 0);
+            assertThat(sensor.poll().getFirst().health()).isEqualTo(Health.HEALTHY);
+            setErrorCounts(5001 + MemorySensor.MAX_CORRECTED_ERRORS_PER_DAY, 0);
+            assertThat(sensor.poll().getFirst().health()).isEqualTo(Health.DEGRADED);
+            for (int i = 0; i < MemorySensor.POLLS_PER_DAY; i++) {
+                sensor.poll();
             }
-            assertThat(sensor.look().getFirst().health())
+            assertThat(sensor.poll().getFirst().health())
                     .as("a day later")
                     .isEqualTo(Health.HEALTHY);
-            counts(0, 0);
-            assertThat(sensor.look().getFirst().health()).as("set back").isEqualTo(Health.HEALTHY);
+            setErrorCounts(0, 0);
+            assertThat(sensor.poll().getFirst().health()).as("set back").isEqualTo(Health.HEALTHY);
         }
 
         @Test
-        void oneThatCouldNotBeCorrectedIsAFailure() {
-            counts(0, 1);
-            assertThat(only(new MemorySensor(root)).health()).isEqualTo(Health.FAILED);
+        void reportsFailedAfterUncorrectedError() {
+            setErrorCounts(0, 1);
+            assertThat(pollSingle(new MemorySensor(root)).health()).isEqualTo(Health.FAILED);
         }
     }
 
     @Nested
     class Temperature {
-        private static final String CHIP = "sys/class/hwmon/hwmon3/";
+        private static final String CHIP_DIR = "sys/class/hwmon/hwmon3/";
 
-        private Component look() {
-            return only(new TemperatureSensor(root));
+        private Component poll() {
+            return pollSingle(new TemperatureSensor(root));
         }
 
         @Test
-        void withoutSensorsItIsUnknown() {
-            assertThat(look().health()).isEqualTo(Health.UNKNOWN);
+        void reportsUnknownWithoutSensors() {
+            assertThat(poll().health()).isEqualTo(Health.UNKNOWN);
         }
 
         /** A processor's maximum is where its cooling should be on, and memory's likewise. */
@@ -110,79 +110,79 @@ class KernelSensorsTest {
             "coretemp, 100000, FAILED",
             "spd5118, 84001, HEALTHY"
         })
-        void itsOwnLimitsCount(String chip, String now, Health health) {
-            tree.with(CHIP + "name", chip)
-                    .with(CHIP + "temp1_max", "84000")
-                    .with(CHIP + "temp1_crit", "100000")
-                    .with(CHIP + "temp1_input", now);
-            assertThat(look().health()).isEqualTo(health);
+        void comparesTemperatureWithChipLimits(String chip, String temperature, Health health) {
+            files.write(CHIP_DIR + "name", chip)
+                    .write(CHIP_DIR + "temp1_max", "84000")
+                    .write(CHIP_DIR + "temp1_crit", "100000")
+                    .write(CHIP_DIR + "temp1_input", temperature);
+            assertThat(poll().health()).isEqualTo(health);
         }
 
         @Test
-        void theHottestOfItsInputsCounts() {
-            tree.with(CHIP + "name", "nvme")
-                    .with(CHIP + "temp1_input", "40000")
-                    .with(CHIP + "temp1_max", "80000")
-                    .with(CHIP + "temp2_input", "85000")
-                    .with(CHIP + "temp2_max", "80000");
-            assertThat(look().why()).containsSubsequence("85 °C", "80 °C", "maximum");
+        void reportsHottestInput() {
+            files.write(CHIP_DIR + "name", "nvme")
+                    .write(CHIP_DIR + "temp1_input", "40000")
+                    .write(CHIP_DIR + "temp1_max", "80000")
+                    .write(CHIP_DIR + "temp2_input", "85000")
+                    .write(CHIP_DIR + "temp2_max", "80000");
+            assertThat(poll().reason()).containsSubsequence("85 °C", "80 °C", "maximum");
         }
 
         /** As many drives and boards write where they have none. */
         @Test
-        void limitsThatAreNoneDoNotCount() {
-            tree.with(CHIP + "name", "nvme")
-                    .with(CHIP + "temp1_input", "40000")
-                    .with(CHIP + "temp1_max", "0")
-                    .with(CHIP + "temp1_crit", "65261850");
-            assertThat(look().health()).isEqualTo(Health.UNKNOWN);
+        void ignoresPlaceholderLimits() {
+            files.write(CHIP_DIR + "name", "nvme")
+                    .write(CHIP_DIR + "temp1_input", "40000")
+                    .write(CHIP_DIR + "temp1_max", "0")
+                    .write(CHIP_DIR + "temp1_crit", "65261850");
+            assertThat(poll().health()).isEqualTo(Health.UNKNOWN);
         }
 
         @Test
-        void openInputsOfABoardDoNotCount() {
-            tree.with(CHIP + "name", "nct6775")
-                    .with(CHIP + "temp1_input", "127000")
-                    .with(CHIP + "temp1_max", "80000");
-            assertThat(look().health()).isEqualTo(Health.UNKNOWN);
+        void ignoresUnconnectedMainboardInputs() {
+            files.write(CHIP_DIR + "name", "nct6775")
+                    .write(CHIP_DIR + "temp1_input", "127000")
+                    .write(CHIP_DIR + "temp1_max", "80000");
+            assertThat(poll().health()).isEqualTo(Health.UNKNOWN);
         }
 
         @Test
-        void aChipIsNamedAfterItsDevice() throws IOException {
-            tree.with(CHIP + "name", "coretemp")
-                    .with("sys/devices/platform/coretemp.0/modalias", "platform:coretemp");
+        void usesDeviceNameAsComponentName() throws IOException {
+            files.write(CHIP_DIR + "name", "coretemp")
+                    .write("sys/devices/platform/coretemp.0/modalias", "platform:coretemp");
             Files.createSymbolicLink(
-                    root.resolve(CHIP + "device"), root.resolve("sys/devices/platform/coretemp.0"));
-            assertThat(look().name()).isEqualTo("coretemp.0");
+                    root.resolve(CHIP_DIR + "device"), root.resolve("sys/devices/platform/coretemp.0"));
+            assertThat(poll().name()).isEqualTo("coretemp.0");
         }
     }
 
     @Nested
     class Pressure {
-        private Health of(String what) {
+        private Health healthOf(String resource) {
             return new PressureSensor(root)
-                    .look().stream()
-                            .filter(part -> part.name().equals(what))
+                    .poll().stream()
+                            .filter(component -> component.name().equals(resource))
                             .findFirst()
                             .orElseThrow()
                             .health();
         }
 
         @Test
-        void onlyWhatIsExtremeAndLongDegradesIt() {
-            tree.with(
+        void reportsDegradedOnlyUnderExtremeSustainedPressure() {
+            files.write(
                     "proc/pressure/memory",
                     "some avg10=99.00 avg60=95.10 avg300=91.00 total=1\n"
                             + "full avg10=99.00 avg60=95.10 avg300=79.99 total=1");
-            assertThat(of("memory")).isEqualTo(Health.HEALTHY);
-            tree.with("proc/pressure/io", "full avg10=0.00 avg60=3.00 avg300=80.00 total=1");
-            assertThat(of("io")).isEqualTo(Health.DEGRADED);
+            assertThat(healthOf("memory")).isEqualTo(Health.HEALTHY);
+            files.write("proc/pressure/io", "full avg10=0.00 avg60=3.00 avg300=80.00 total=1");
+            assertThat(healthOf("io")).isEqualTo(Health.DEGRADED);
         }
 
         @Test
-        void whatIsMissingOrOddIsUnknown() {
-            tree.with("proc/pressure/io", "full avg10=1 avg300=" + HUGE);
-            assertThat(of("io")).isEqualTo(Health.UNKNOWN);
-            assertThat(of("memory")).isEqualTo(Health.UNKNOWN);
+        void reportsUnknownForMissingOrMalformedFile() {
+            files.write("proc/pressure/io", "full avg10=1 avg300=" + OVERLONG_VALUE);
+            assertThat(healthOf("io")).isEqualTo(Health.UNKNOWN);
+            assertThat(healthOf("memory")).isEqualTo(Health.UNKNOWN);
         }
     }
 }

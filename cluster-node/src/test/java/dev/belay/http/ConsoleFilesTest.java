@@ -15,10 +15,10 @@ import org.junit.jupiter.api.Test;
 
 /** The page for people, as a browser gets it. */
 class ConsoleFilesTest {
-    private static final Path FOLDER = Path.of("src/main/resources/dev/belay/console");
+    private static final Path CONSOLE_DIRECTORY = Path.of("src/main/resources/dev/belay/console");
 
     /** What a file asks the browser to load. */
-    private static final Pattern LOADED =
+    private static final Pattern ASSET_REFERENCE =
             Pattern.compile("(?:from '\\./|src=\"console/|href=\"console/)([^'\"]+)");
 
     private final TestNode node = new TestNode();
@@ -38,18 +38,18 @@ class ConsoleFilesTest {
     }
 
     @Test
-    void eachFileOfThePageIsServedAndNamesOnlyOthersOfIt() throws Exception {
-        try (var files = Files.list(FOLDER)) {
+    void servesAllReferencedFilesAndUsesNoExternalUrls() throws Exception {
+        try (var files = Files.list(CONSOLE_DIRECTORY)) {
             assertThat(files.map(file -> file.getFileName().toString()))
-                    .containsExactlyInAnyOrderElementsOf(ConsoleFiles.OWN);
+                    .containsExactlyInAnyOrderElementsOf(ConsoleFiles.APP_FILES);
         }
         var paths = new ArrayList<String>();
-        for (var name : ConsoleFiles.OWN) {
-            var text = Files.readString(FOLDER.resolve(name));
+        for (var name : ConsoleFiles.APP_FILES) {
+            var text = Files.readString(CONSOLE_DIRECTORY.resolve(name));
             assertThat(text.replace("http://www.w3.org/2000/svg", ""))
                     .as(name)
                     .doesNotContain("http://", "https://");
-            LOADED.matcher(text).results().forEach(found -> paths.add(found.group(1)));
+            ASSET_REFERENCE.matcher(text).results().forEach(match -> paths.add(match.group(1)));
         }
         assertThat(paths).contains("app.js", "lit-html.js", "style.css");
         for (var path : paths) {
@@ -58,7 +58,7 @@ class ConsoleFilesTest {
     }
 
     @Test
-    void theViewerOfScreensIsServedWithAllThatItLoads() throws Exception {
+    void servesVncViewerWithDependencies() throws Exception {
         assertThat(get("/console/novnc/core/rfb.js").statusCode()).isEqualTo(200);
         assertThat(get("/console/novnc/vendor/pako/lib/zlib/inflate.js").statusCode())
                 .isEqualTo(200);
@@ -67,26 +67,26 @@ class ConsoleFilesTest {
 
     /** A browser runs a module only if it is called JavaScript. */
     @Test
-    void theTerminalIsServedWithItsStyles() throws Exception {
+    void servesTerminalWithStylesheet() throws Exception {
         assertThat(get("/console/xterm/lib/xterm.mjs").headers().firstValue("Content-Type"))
                 .hasValue("application/javascript; charset=UTF-8");
         assertThat(get("/console/xterm/css/xterm.css").statusCode()).isEqualTo(200);
     }
 
     @Test
-    void aBrowserKeepsAFileUntilItChanges() throws Exception {
-        var first = get("/");
-        var tag = first.headers().firstValue("ETag").orElseThrow();
+    void supportsRevalidationWithEtag() throws Exception {
+        var response = get("/");
+        var etag = response.headers().firstValue("ETag").orElseThrow();
 
-        assertThat(first.statusCode()).isEqualTo(200);
-        assertThat(first.headers().firstValue("Content-Type")).hasValue("text/html; charset=UTF-8");
-        assertThat(first.headers().firstValue("Cache-Control")).hasValue("no-cache");
-        assertThat(get("/", "If-None-Match", tag).statusCode()).isEqualTo(304);
+        assertThat(response.statusCode()).isEqualTo(200);
+        assertThat(response.headers().firstValue("Content-Type")).hasValue("text/html; charset=UTF-8");
+        assertThat(response.headers().firstValue("Cache-Control")).hasValue("no-cache");
+        assertThat(get("/", "If-None-Match", etag).statusCode()).isEqualTo(304);
         assertThat(get("/", "If-None-Match", "\"old\"").statusCode()).isEqualTo(200);
     }
 
     @Test
-    void nothingFromElsewhereRunsInThePage() throws Exception {
+    void setsContentSecurityPolicyAndBlocksPathTraversal() throws Exception {
         assertThat(get("/").headers().firstValue("Content-Security-Policy"))
                 .hasValue("default-src 'self'; img-src 'self' data:; frame-ancestors 'none'");
         assertThat(get("/console/..%2Fhttp%2Fopenapi.yaml").statusCode()).isEqualTo(404);

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(900)
 class ConsolePageTest {
     /** Without these it looks for its makers' hosts. */
-    private static final List<String> QUIET =
+    private static final List<String> CHROMIUM_FLAGS =
             List.of(
                     "--headless",
                     "--disable-gpu",
@@ -38,7 +38,7 @@ class ConsolePageTest {
 
     private final TestNode node = new TestNode();
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     @AfterEach
     void close() {
@@ -49,22 +49,22 @@ class ConsolePageTest {
      * The page as it is after a while. Its stream never ends, so the browser does not know by
      * itself when all is drawn.
      */
-    private String drawn(String address, Duration after) {
+    private String renderDom(String urlFragment, Duration delay) {
         try {
-            var words = new ArrayList<>(List.of("chromium"));
-            words.addAll(QUIET);
+            var args = new ArrayList<>(List.of("chromium"));
+            args.addAll(CHROMIUM_FLAGS);
             if (Files.getOwner(Path.of("/proc/self")).getName().equals("root")) {
-                words.add("--no-sandbox"); // It does not start for root otherwise.
+                args.add("--no-sandbox"); // It does not start for root otherwise.
             }
-            words.add("--user-data-dir=" + Files.createTempDirectory(folder, "browser"));
-            words.add("--timeout=" + after.toMillis());
-            words.add("--dump-dom");
-            words.add(node.uri() + "/" + address);
-            var dom = folder.resolve("dom");
+            args.add("--user-data-dir=" + Files.createTempDirectory(directory, "browser"));
+            args.add("--timeout=" + delay.toMillis());
+            args.add("--dump-dom");
+            args.add(node.uri() + "/" + urlFragment);
+            var dom = directory.resolve("dom");
             var browser =
-                    new ProcessBuilder(words)
+                    new ProcessBuilder(args)
                             .redirectOutput(dom.toFile())
-                            .redirectError(folder.resolve("log").toFile())
+                            .redirectError(directory.resolve("log").toFile())
                             .start();
             if (!browser.waitFor(60, TimeUnit.SECONDS)) {
                 browser.destroyForcibly().waitFor();
@@ -78,20 +78,20 @@ class ConsolePageTest {
     }
 
     /** Gives a busy machine more time with each look. */
-    private void awaitPage(String address, String... texts) {
-        var patience = new long[] {1}; // seconds
+    private void awaitPage(String urlFragment, String... expectedTexts) {
+        var delaySeconds = new long[] {1}; // seconds
         await().atMost(Duration.ofSeconds(200))
                 .untilAsserted(() ->
-                        assertThat(drawn(address, Duration.ofSeconds(patience[0] *= 2)))
+                        assertThat(renderDom(urlFragment, Duration.ofSeconds(delaySeconds[0] *= 2)))
                                 // What lit-html puts between the parts of a text.
                                 .satisfies(dom ->
                                         assertThat(dom.replaceAll("<!--.*?-->", ""))
-                                                .contains(texts)));
+                                                .contains(expectedTexts)));
     }
 
     @Test
-    void eachPageIsDrawn() {
-        node.create("web");
+    void rendersEachPage() {
+        node.createVm("web");
 
         awaitPage("", "running and protected", "beta has never joined", "<b>web</b>");
         awaitPage(
@@ -102,12 +102,12 @@ class ConsolePageTest {
     }
 
     @Test
-    void textsOfUsersStayText() {
-        node.create("web");
-        var right = ((VmState.Running) node.admin.vms().getFirst()).right();
-        node.admin.tell(
+    void escapesUserSuppliedText() {
+        node.createVm("web");
+        var runRight = ((VmState.Running) node.cluster.vms().getFirst()).runRight();
+        node.cluster.tell(
                 new VmName("web"),
-                new VmInput.TroubleSeen(right, Optional.of("<img src=x> is on its console")));
+                new VmInput.GuestHealthReported(runRight, Optional.of("<img src=x> is on its console")));
 
         awaitPage("", "&lt;img src=x&gt; is on its console");
     }

@@ -27,7 +27,7 @@ class HandlersTest {
                         .toList();
 
         var rejection = catchThrowable(handlers.submit(() -> true)::join);
-        assertThat(Faults.problem(rejection, "test").code())
+        assertThat(ExceptionMapper.toProblem(rejection, "test").code())
                 .isEqualTo(Problem.Code.TOO_MANY_REQUESTS);
         assertThat(new Handlers().submit(() -> true).join()).isTrue();
 
@@ -63,7 +63,7 @@ class HandlersTest {
     @Test
     void handlerThatBlocksOutsideAwaitDoesNotStallOthers() {
         assertThat(
-                        Handlers.map(
+                        Handlers.mapInParallel(
                                 List.of(1, 2),
                                 item -> item == 1 ? signal.join() : signal.complete(true)))
                 .containsExactly(true, true);
@@ -72,7 +72,7 @@ class HandlersTest {
     @Test
     void mapRunsInParallelAndThrowsTheFirstItemsFailure() {
         assertThatThrownBy(() ->
-                        Handlers.map(
+                        Handlers.mapInParallel(
                                 List.of(1, 2),
                                 item -> {
                                     var _ =

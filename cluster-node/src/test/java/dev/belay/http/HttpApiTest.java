@@ -6,10 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.admin.Readiness;
 import dev.belay.decision.Evidence;
-import dev.belay.decision.Proof;
+import dev.belay.decision.FencingProof;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.cluster.Outlook;
-import dev.belay.decision.cluster.Transfer;
+import dev.belay.decision.cluster.ProgressEstimates;
+import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.vm.VmView;
 import dev.belay.model.Epoch;
@@ -40,17 +40,17 @@ class HttpApiTest {
     }
 
     @Test
-    void aVmIsCreatedFromJsonAndRuns() {
-        var answer = node.create("web");
+    void createsAndStartsVmFromJson() {
+        var response = node.createVm("web");
 
-        assertThat(answer.status()).isEqualTo(201);
-        assertThat(answer.raw().headers().firstValue("Location")).hasValue("/api/v1/vms/web");
-        assertThat(answer.body().path("name").asText()).isEqualTo("web");
+        assertThat(response.status()).isEqualTo(201);
+        assertThat(response.raw().headers().firstValue("Location")).hasValue("/api/v1/vms/web");
+        assertThat(response.body().path("name").asText()).isEqualTo("web");
         assertThat(node.get("/api/v1/vms/web").body().path("state").asText()).isEqualTo("Running");
     }
 
     @Test
-    void aVmIsCreatedFromYamlAndIsNotStartedWhenThatIsNotWanted() {
+    void createsStoppedVmFromYaml() {
         var yaml =
                 """
                 name: db
@@ -61,29 +61,29 @@ class HttpApiTest {
                   - {bridge: br0, mac: "52:54:00:12:34:56"}
                 """;
 
-        var answer =
+        var response =
                 node.send(
                         "POST", "/api/v1/vms?start=false", "application/yaml; charset=utf-8", yaml);
 
-        assertThat(answer.status()).isEqualTo(201);
-        assertThat(answer.body().path("state").asText()).isEqualTo("Stopped");
-        assertThat(answer.body().path("desired").asText()).isEqualTo("STOPPED");
-        assertThat(answer.body().at("/disks/0/format").asText()).isEqualTo("qcow2");
-        assertThat(answer.body().at("/nics/0/mac").asText()).isEqualTo("52:54:00:12:34:56");
+        assertThat(response.status()).isEqualTo(201);
+        assertThat(response.body().path("state").asText()).isEqualTo("Stopped");
+        assertThat(response.body().path("desired").asText()).isEqualTo("STOPPED");
+        assertThat(response.body().at("/disks/0/format").asText()).isEqualTo("qcow2");
+        assertThat(response.body().at("/nics/0/mac").asText()).isEqualTo("52:54:00:12:34:56");
     }
 
     @Test
-    void aVmShowsAllItsFieldsAlways() {
-        node.admin.serversObey = false;
-        var body = node.create("web").body();
+    void vmResponseAlwaysContainsAllFields() {
+        node.cluster.executesActions = false;
+        var body = node.createVm("web").body();
 
-        var all = new HashSet<>(SpecFields.names());
+        var expectedFields = new HashSet<>(SpecFields.names());
         Arrays.stream(VmView.class.getRecordComponents())
                 .map(WireNames::of)
                 .filter(name -> !name.equals("spec"))
-                .forEach(all::add);
-        assertThat(names(body))
-                .containsExactlyInAnyOrderElementsOf(all)
+                .forEach(expectedFields::add);
+        assertThat(fieldNames(body))
+                .containsExactlyInAnyOrderElementsOf(expectedFields)
                 // What was released stays.
                 .contains(
                         "name",
@@ -125,9 +125,9 @@ class HttpApiTest {
     }
 
     @Test
-    void vmsAreListedByName() {
-        node.create("web");
-        node.create("db");
+    void sortsVmListByName() {
+        node.createVm("web");
+        node.createVm("db");
 
         var body = node.get("/api/v1/vms").body();
 
@@ -135,14 +135,14 @@ class HttpApiTest {
     }
 
     @Test
-    void aVmThatWaitsToBeStartedTellsItsTurn() {
-        node.admin.serversObey = false;
-        node.create("web");
-        node.admin.tell(
-                WEB, new VmInput.Reserved(FakeAdmin.ALPHA, new Incarnation(1), new Epoch(1)));
+    void queuedVmReportsQueuePosition() {
+        node.cluster.executesActions = false;
+        node.createVm("web");
+        node.cluster.tell(
+                WEB, new VmInput.Reserved(FakeCluster.ALPHA, new Incarnation(1), new Epoch(1)));
         assertThat(node.get("/api/v1/vms/web").body().path("turn").isNull()).isTrue();
 
-        node.admin.outlook = new Outlook(Map.of(WEB, 3), Map.of());
+        node.cluster.progressEstimates = new ProgressEstimates(Map.of(WEB, 3), Map.of());
 
         for (var vm :
                 List.of(
@@ -155,30 +155,30 @@ class HttpApiTest {
     }
 
     @Test
-    void aVmIsStoppedStartedAndDeleted() {
-        node.create("web");
+    void managesVmLifecycle() {
+        node.createVm("web");
 
         assertThat(node.post("/api/v1/vms/web/stop").status()).isEqualTo(202);
         assertThat(node.post("/api/v1/vms/web/start").body().path("primary").asText())
                 .isEqualTo("alpha");
         assertThat(node.post("/api/v1/vms/web/stop?kill=true").body().path("state").asText())
                 .isEqualTo("Stopped");
-        var deleted = node.send("DELETE", "/api/v1/vms/web", "", "");
+        var response = node.send("DELETE", "/api/v1/vms/web", "", "");
 
-        assertThat(deleted.status()).isEqualTo(202);
-        assertThat(deleted.body().path("state").asText()).isEqualTo("Absent");
-        assertThat(node.admin.requests)
+        assertThat(response.status()).isEqualTo(202);
+        assertThat(response.body().path("state").asText()).isEqualTo("Absent");
+        assertThat(node.cluster.requests)
                 .contains(
                         new VmInput.Stop(false), new VmInput.Stop(true), new VmInput.Delete(false));
         assertProblem(node.get("/api/v1/vms/web"), 404, "vm-not-found", "web");
     }
 
     @Test
-    void aVmIsRaisedSwitchedOverAndLowered() {
-        node.create("web");
+    void switchoverWorksAtLevelSystemButNotAtLevelRestart() {
+        node.createVm("web");
 
-        var raised = node.post("/api/v1/vms/web/protect?level=system");
-        assertThat(raised.status()).isEqualTo(202);
+        var response = node.post("/api/v1/vms/web/protect?level=system");
+        assertThat(response.status()).isEqualTo(202);
         var vm = node.get("/api/v1/vms/web").body();
         assertThat(vm.path("level").asText()).isEqualTo("SYSTEM");
         assertThat(vm.path("state").asText()).isEqualTo("Lockstep");
@@ -190,7 +190,7 @@ class HttpApiTest {
         assertThat(node.get("/api/v1/servers/alpha").body().path("secondaries")).isEmpty();
 
         assertThat(node.post("/api/v1/vms/web/switchover").status()).isEqualTo(202);
-        node.admin.tell(WEB, new VmInput.BackOffOver(new Epoch(2)));
+        node.cluster.tell(WEB, new VmInput.BackOffElapsed(new Epoch(2)));
         vm = node.get("/api/v1/vms/web").body();
         assertThat(vm.path("primary").asText()).isEqualTo("beta");
         assertThat(vm.path("secondary").asText()).isEqualTo("alpha");
@@ -206,12 +206,12 @@ class HttpApiTest {
     }
 
     @Test
-    void aVmOnItsWayToTwoServersTellsHowFarItIs() {
-        node.create("web");
-        node.admin.serversObey = false;
+    void syncingVmReportsProgress() {
+        node.createVm("web");
+        node.cluster.executesActions = false;
         node.post("/api/v1/vms/web/protect?level=system");
-        node.admin.tell(
-                WEB, new VmInput.Reserved(FakeAdmin.BETA, new Incarnation(1), new Epoch(2)));
+        node.cluster.tell(
+                WEB, new VmInput.Reserved(FakeCluster.BETA, new Incarnation(1), new Epoch(2)));
 
         var vm = node.get("/api/v1/vms/web").body();
 
@@ -219,12 +219,12 @@ class HttpApiTest {
         assertThat(vm.path("progress").toString())
                 .isEqualTo("{\"stage\":\"DISKS\",\"percent\":0,\"secondsLeft\":null}");
 
-        node.admin.outlook = new Outlook(Map.of(), Map.of(WEB, Duration.ofSeconds(230)));
+        node.cluster.progressEstimates = new ProgressEstimates(Map.of(), Map.of(WEB, Duration.ofSeconds(230)));
         vm = node.get("/api/v1/vms/web").body();
         assertThat(vm.at("/progress/secondsLeft").asInt()).isEqualTo(230);
         assertThat(vm.path("explanation").asText()).contains(" 0%", "4 minutes", "protected");
 
-        node.admin.vmTransfers = Map.of(WEB, Transfer.of(20L << 30, 8L << 40));
+        node.cluster.vmTransfers = Map.of(WEB, TransferProgress.of(20L << 30, 8L << 40));
         vm = node.get("/api/v1/vms").body().path(0);
         assertThat(vm.at("/transfer/totalBytes").asLong()).isEqualTo(8L << 40);
         assertThat(vm.path("explanation").asText()).contains("20.0 GiB of 8192.0 GiB");
@@ -232,8 +232,8 @@ class HttpApiTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"", "?level=", "?level=high"})
-    void aLevelThatIsNoneIsRefused(String query) {
-        node.create("web");
+    void rejectsMissingOrUnknownLevel(String query) {
+        node.createVm("web");
         assertProblem(
                 node.post("/api/v1/vms/web/protect" + query),
                 400,
@@ -244,8 +244,8 @@ class HttpApiTest {
     }
 
     @Test
-    void aLevelThatTheDisksDoNotAllowIsRefusedWithTheRemedy() {
-        create(withADisk("web"));
+    void rejectsProtectionLevelThatDisksDoNotSupport() {
+        create(specWithEphemeralDisk("web"));
 
         assertProblem(
                 node.post("/api/v1/vms/web/protect?level=component"),
@@ -257,25 +257,25 @@ class HttpApiTest {
     }
 
     @Test
-    void aFailoverIsTold() {
-        node.create("web");
-        var lost = new Incarnation(1);
-        var seen = new Evidence(FakeAdmin.START, "beta", "no heartbeat from alpha");
-        node.admin.tell(WEB, new VmInput.ServerLost(FakeAdmin.ALPHA, lost, List.of(seen)));
+    void reportsFailoverSteps() {
+        node.createVm("web");
+        var incarnation = new Incarnation(1);
+        var evidence = new Evidence(FakeCluster.START, "beta", "no heartbeat from alpha");
+        node.cluster.tell(WEB, new VmInput.ServerLost(FakeCluster.ALPHA, incarnation, List.of(evidence)));
 
-        var during = node.get("/api/v1/vms/web/failovers").body();
-        assertThat(during).hasSize(1);
-        assertThat(during.at("/0/endedAt").isNull()).isTrue();
-        assertThat(during.at("/0/totalMs").isNull()).isTrue();
+        var ongoingFailovers = node.get("/api/v1/vms/web/failovers").body();
+        assertThat(ongoingFailovers).hasSize(1);
+        assertThat(ongoingFailovers.at("/0/endedAt").isNull()).isTrue();
+        assertThat(ongoingFailovers.at("/0/totalMs").isNull()).isTrue();
         var vm = node.get("/api/v1/vms/web").body();
         assertThat(vm.path("state").asText()).isEqualTo("FailingOver");
         assertThat(vm.path("primary").isNull()).isTrue();
 
-        var proof = new Proof(Proof.Kind.LEASE, "waited 5 s", FakeAdmin.START);
-        node.admin.tell(WEB, new VmInput.FenceProved(FakeAdmin.ALPHA, lost, proof));
+        var proof = new FencingProof(FencingProof.Kind.LEASE, "waited 5 s", FakeCluster.START);
+        node.cluster.tell(WEB, new VmInput.FenceProved(FakeCluster.ALPHA, incarnation, proof));
         var report = node.get("/api/v1/vms/web/failovers").body().path(0);
 
-        assertThat(names(report))
+        assertThat(fieldNames(report))
                 .containsExactly(
                         "number",
                         "cause",
@@ -288,54 +288,54 @@ class HttpApiTest {
                         "planned");
         assertThat(report.path("from").asText()).isEqualTo("alpha");
         assertThat(report.path("totalMs").asLong()).isPositive();
-        var first = report.at("/steps/0");
-        assertThat(names(first)).containsExactly("at", "afterMs", "where", "what", "tookMs");
-        assertThat(first.path("what").asText()).contains("no heartbeat from alpha");
-        assertThat(first.path("afterMs").asLong()).isZero();
-        assertThat(first.path("tookMs").isNull()).isTrue();
+        var firstStep = report.at("/steps/0");
+        assertThat(fieldNames(firstStep)).containsExactly("at", "afterMs", "where", "what", "tookMs");
+        assertThat(firstStep.path("what").asText()).contains("no heartbeat from alpha");
+        assertThat(firstStep.path("afterMs").asLong()).isZero();
+        assertThat(firstStep.path("tookMs").isNull()).isTrue();
         assertThat(report.path("steps").findValuesAsText("tookMs")).contains("42");
         assertThat(node.get("/api/v1/vms/web").body().path("failovers").asInt()).isEqualTo(1);
     }
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void whatThisNodeOnlyLastKnewIsCalledSo(boolean cutOff) {
-        assertThat(node.create("web").body().path("current").asBoolean()).isTrue();
-        node.admin.cutOff = cutOff;
+    void marksResponsesAsNotCurrentWhenPartitioned(boolean isPartitioned) {
+        assertThat(node.createVm("web").body().path("current").asBoolean()).isTrue();
+        node.cluster.isPartitioned = isPartitioned;
 
-        var vm = node.get("/api/v1/vms/web");
-        assertThat(vm.body().path("current").toString()).isEqualTo(String.valueOf(!cutOff));
-        for (var answer : List.of(vm, node.get("/api/v1/vms/web/failovers"))) {
-            assertThat(answer.status()).isEqualTo(200);
-            assertThat(answer.raw().headers().firstValue("Belay-Current"))
-                    .hasValue(String.valueOf(!cutOff));
+        var vmResponse = node.get("/api/v1/vms/web");
+        assertThat(vmResponse.body().path("current").toString()).isEqualTo(String.valueOf(!isPartitioned));
+        for (var response : List.of(vmResponse, node.get("/api/v1/vms/web/failovers"))) {
+            assertThat(response.status()).isEqualTo(200);
+            assertThat(response.raw().headers().firstValue("Belay-Current"))
+                    .hasValue(String.valueOf(!isPartitioned));
         }
         assertThat(node.get("/api/v1/vms").body().at("/0/current").isNull()).isTrue();
     }
 
     @Test
-    void aGuestAgentThatDoesNotSetTheClockIsToldOf() {
+    void reportsGuestClockLag() {
         node.send(
                 "POST",
                 "/api/v1/vms",
                 "application/json",
                 TestNode.spec("web").replaceFirst("\\{", "{\"guestAgent\": true, "));
         node.post("/api/v1/vms/web/protect?level=system");
-        var usual = node.get("/api/v1/vms/web").body().path("explanation").asText();
-        assertThat(usual).doesNotContain("clock");
+        var initialExplanation = node.get("/api/v1/vms/web").body().path("explanation").asText();
+        assertThat(initialExplanation).doesNotContain("clock");
 
-        node.admin.clockLag = Optional.of(Duration.ofMillis(12_500));
+        node.cluster.clockLag = Optional.of(Duration.ofMillis(12_500));
 
         assertThat(node.get("/api/v1/vms/web").body().path("explanation").asText())
-                .startsWith(usual)
+                .startsWith(initialExplanation)
                 .contains("lost at least 12 s", "qemu-guest-agent");
     }
 
     @Test
-    void serversAndWitnessesAreShown() {
-        var all = node.get("/api/v1/servers").body();
+    void listsServersAndWitnesses() {
+        var servers = node.get("/api/v1/servers").body();
 
-        assertThat(all.findValuesAsText("name")).containsExactly("alpha", "beta", "gamma");
+        assertThat(servers.findValuesAsText("name")).containsExactly("alpha", "beta", "gamma");
         var alpha = node.get("/api/v1/servers/alpha").body();
         assertThat(alpha.path("incarnation").asLong()).isEqualTo(1);
         assertThat(alpha.path("memoryMiB").asInt()).isEqualTo(1024);
@@ -344,18 +344,18 @@ class HttpApiTest {
         assertThat(alpha.path("machine").asText()).isEqualTo("pc-i440fx-11.1");
         assertThat(alpha.path("lockstep").asBoolean()).isTrue();
         assertThat(alpha.path("vms").toString()).isEqualTo("[\"web\"]");
-        assertThat(all.path(2).path("memoryMiB").isNull()).isTrue();
-        assertThat(all.path(2).path("qemu").isNull()).isTrue();
-        assertThat(all.findValuesAsText("explanation")).noneMatch(String::isBlank);
+        assertThat(servers.path(2).path("memoryMiB").isNull()).isTrue();
+        assertThat(servers.path(2).path("qemu").isNull()).isTrue();
+        assertThat(servers.findValuesAsText("explanation")).noneMatch(String::isBlank);
         assertProblem(node.get("/api/v1/servers/delta"), 404, "server-not-found");
     }
 
     @Test
-    void whatLockstepCostsIsMeasured() {
-        var answer = node.get("/api/v1/metrics");
+    void exportsLockstepMetrics() {
+        var response = node.get("/api/v1/metrics");
 
-        assertThat(answer.status()).isEqualTo(200);
-        assertThat(answer.raw().body())
+        assertThat(response.status()).isEqualTo(200);
+        assertThat(response.raw().body())
                 .contains(
                         "# TYPE belay_lockstep_checkpoints_total counter",
                         "belay_lockstep_checkpoints_total{vm=\"web\"} 120",
@@ -365,9 +365,9 @@ class HttpApiTest {
     }
 
     @Test
-    void howThePartsOfAServerAreIsTold() {
+    void reportsServerComponentHealth() {
         assertThat(node.get("/api/v1/servers/alpha").body().path("health").isNull()).isTrue();
-        node.admin.sickenAlpha();
+        node.cluster.failAlphaUplink();
 
         var alpha = node.get("/api/v1/servers/alpha").body();
         assertThat(alpha.path("health").asText()).isEqualTo("FAILED");
@@ -381,76 +381,76 @@ class HttpApiTest {
     }
 
     @Test
-    void eventsComeInPages() {
-        node.create("web");
+    void paginatesEvents() {
+        node.createVm("web");
 
         var page = node.get("/api/v1/events?from=1&max=2").body();
 
         assertThat(page.path("events")).hasSize(2);
         assertThat(page.path("next").asLong()).isEqualTo(3);
-        var first = page.at("/events/0");
-        assertThat(names(first))
+        var firstEvent = page.at("/events/0");
+        assertThat(fieldNames(firstEvent))
                 .containsExactly("offset", "entity", "kind", "name", "sequenceNr", "at", "event");
-        assertThat(first.path("entity").asText()).isEqualTo("vm|web");
-        assertThat(first.path("kind").asText()).isEqualTo("vm");
-        assertThat(first.path("name").asText()).isEqualTo("web");
-        assertThat(first.at("/event/type").asText()).isEqualTo("VmCreated");
-        assertThat(first.at("/event/spec/name").asText()).isEqualTo("web");
-        assertThat(first.at("/event/spec").has("pinned")).isFalse();
-        assertThat(first.path("at").asText()).startsWith("2026-11-01T12:00");
-        var others = node.get("/api/v1/events?name=db&max=2").body();
-        assertThat(others.path("events")).isEmpty();
-        assertThat(others.path("next").asLong()).isEqualTo(3);
+        assertThat(firstEvent.path("entity").asText()).isEqualTo("vm|web");
+        assertThat(firstEvent.path("kind").asText()).isEqualTo("vm");
+        assertThat(firstEvent.path("name").asText()).isEqualTo("web");
+        assertThat(firstEvent.at("/event/type").asText()).isEqualTo("VmCreated");
+        assertThat(firstEvent.at("/event/spec/name").asText()).isEqualTo("web");
+        assertThat(firstEvent.at("/event/spec").has("pinned")).isFalse();
+        assertThat(firstEvent.path("at").asText()).startsWith("2026-11-01T12:00");
+        var filteredPage = node.get("/api/v1/events?name=db&max=2").body();
+        assertThat(filteredPage.path("events")).isEmpty();
+        assertThat(filteredPage.path("next").asLong()).isEqualTo(3);
         assertThat(node.get("/api/v1/events?name=web&max=2").body()).isEqualTo(page);
         assertThat(node.get("/api/v1/events?from=1000").body().path("next").asLong())
                 .isEqualTo(1000);
     }
 
     @Test
-    void healthIsTold() {
+    void reportsLivenessAndReadiness() {
         assertThat(node.get("/api/v1/health/live").status()).isEqualTo(200);
         assertThat(node.get("/api/v1/health/ready").body().toString())
                 .isEqualTo(
                         "{\"ready\":true,\"why\":\"\",\"node\":\"alpha\",\"journalLeader\":\"alpha\",\"disarmed\":null}");
 
-        node.admin.readiness =
-                new Readiness(false, "no journal leader", FakeAdmin.ALPHA, Optional.empty());
+        node.cluster.readiness =
+                new Readiness(false, "no journal leader", FakeCluster.ALPHA, Optional.empty());
 
-        var answer = node.get("/api/v1/health/ready");
-        assertProblem(answer, 503, "not-ready", "no journal leader");
-        assertThat(answer.body().path("ready").asBoolean(true)).isFalse();
-        assertThat(answer.body().path("journalLeader").isNull()).isTrue();
-        assertThat(answer.body().path("node").asText()).isEqualTo("alpha");
+        var response = node.get("/api/v1/health/ready");
+        assertProblem(response, 503, "not-ready", "no journal leader");
+        assertThat(response.body().path("ready").asBoolean(true)).isFalse();
+        assertThat(response.body().path("journalLeader").isNull()).isTrue();
+        assertThat(response.body().path("node").asText()).isEqualTo("alpha");
     }
 
     @Test
-    void aTakenNameIsRefused() {
-        node.create("web");
+    void rejectsDuplicateName() {
+        node.createVm("web");
 
-        assertProblem(node.create("web"), 409, "name-taken", "web");
+        assertProblem(node.createVm("web"), 409, "name-taken", "web");
     }
 
     @Test
-    void aVmThatNoServerCanRunIsRefusedWithEachServersReason() {
-        node.admin.obstacles =
+    void reportsReasonPerServerWhenNoServerCanRunVm() {
+        node.cluster.eligibilityProblems =
                 Map.of(
-                        FakeAdmin.ALPHA, List.of("there is no /boot/vmlinuz"),
-                        FakeAdmin.BETA, List.of("it has 1 MiB free", "there is no bridge br0"));
+                        FakeCluster.ALPHA, List.of("there is no /boot/vmlinuz"),
+                        FakeCluster.BETA, List.of("it has 1 MiB free", "there is no bridge br0"));
 
-        var answer = node.create("web");
+        var response = node.createVm("web");
 
-        assertProblem(answer, 422, "no-server-fits", "alpha: there is no /boot/vmlinuz", "br0");
-        assertThat(answer.body().at("/servers/beta")).hasSize(2);
-        assertThat(node.admin.requests).isEmpty();
+        assertProblem(response, 422, "no-server-fits", "alpha: there is no /boot/vmlinuz", "br0");
+        assertThat(response.body().at("/servers/beta")).hasSize(2);
+        assertThat(node.cluster.requests).isEmpty();
     }
 
     @Test
-    void whatServersHaveInCommonIsToldOnce() {
-        var why = List.of("This server has no bridge 'br7'.");
-        node.admin.obstacles = Map.of(FakeAdmin.ALPHA, why, FakeAdmin.BETA, why);
+    void mergesIdenticalReasonsOfSeveralServers() {
+        var reasons = List.of("This server has no bridge 'br7'.");
+        node.cluster.eligibilityProblems = Map.of(FakeCluster.ALPHA, reasons, FakeCluster.BETA, reasons);
 
         assertProblem(
-                node.create("web"),
+                node.createVm("web"),
                 422,
                 "no-server-fits",
                 ". alpha, beta: This server has no bridge 'br7'. Nothing was changed.");
@@ -458,9 +458,9 @@ class HttpApiTest {
 
     /** Whatever the servers say: it is the level that it cannot have. */
     @Test
-    void aLevelThatTheSpecCannotHaveIsRefusedBeforeServersAreAsked() {
-        var why = List.of("The disk is SHARED.");
-        node.admin.obstacles = Map.of(FakeAdmin.ALPHA, why, FakeAdmin.BETA, why);
+    void rejectsUnsupportedLevelBeforeQueryingServers() {
+        var reasons = List.of("The disk is SHARED.");
+        node.cluster.eligibilityProblems = Map.of(FakeCluster.ALPHA, reasons, FakeCluster.BETA, reasons);
         var spec =
                 TestNode.spec("two")
                         .replace(
@@ -476,45 +476,45 @@ class HttpApiTest {
     }
 
     @Test
-    void oneFittingServerIsEnoughAndNoneThatAnswersIsNoObstacle() {
-        node.admin.obstacles = Map.of(FakeAdmin.ALPHA, List.of("full"), FakeAdmin.BETA, List.of());
-        assertThat(node.create("web").status()).isEqualTo(201);
+    void acceptsVmWhenOneServerIsEligibleOrNoneResponds() {
+        node.cluster.eligibilityProblems = Map.of(FakeCluster.ALPHA, List.of("full"), FakeCluster.BETA, List.of());
+        assertThat(node.createVm("web").status()).isEqualTo(201);
 
-        node.admin.obstacles = Map.of();
-        assertThat(node.create("db").status()).isEqualTo(201);
+        node.cluster.eligibilityProblems = Map.of();
+        assertThat(node.createVm("db").status()).isEqualTo(201);
     }
 
     @Test
-    void aVmThatIsLargerThanEveryServerIsRefused() {
-        var answer = create(sized(1025));
+    void rejectsVmLargerThanEveryServer() {
+        var response = create(specWithMemory(1025));
 
         assertProblem(
-                answer,
+                response,
                 422,
                 "no-server-fits",
                 "alpha: This server has only 1024 MiB",
                 "1025 MiB",
                 "beta: This server has only 512 MiB");
-        assertThat(node.admin.requests).isEmpty();
+        assertThat(node.cluster.requests).isEmpty();
     }
 
     /** 128 of the 1024 MiB are another VM's. */
     @Test
-    void aVmForWhichThereIsOnlyNoRoomNowWaits() {
-        var answer = create(sized(1024));
+    void vmWaitsWhenMemoryIsTemporarilyUnavailable() {
+        var response = create(specWithMemory(1024));
 
-        assertThat(answer.status()).isEqualTo(201);
-        assertThat(answer.body().path("state").asText()).isEqualTo("Waiting");
-        assertThat(answer.body().path("explanation").asText()).contains("896 MiB", "1024 MiB");
+        assertThat(response.status()).isEqualTo(201);
+        assertThat(response.body().path("state").asText()).isEqualTo("Waiting");
+        assertThat(response.body().path("explanation").asText()).contains("896 MiB", "1024 MiB");
     }
 
     @Test
-    void whatIsTooSmallHereAndLacksSomethingThereFitsNowhere() {
-        node.admin.obstacles =
-                Map.of(FakeAdmin.ALPHA, List.of("no bridge"), FakeAdmin.BETA, List.of());
+    void rejectsVmWhenServersAreIneligibleForDifferentReasons() {
+        node.cluster.eligibilityProblems =
+                Map.of(FakeCluster.ALPHA, List.of("no bridge"), FakeCluster.BETA, List.of());
 
         assertProblem(
-                create(sized(513)),
+                create(specWithMemory(513)),
                 422,
                 "no-server-fits",
                 "alpha: no bridge.",
@@ -522,9 +522,9 @@ class HttpApiTest {
     }
 
     @Test
-    void onlyServersThatItMayRunOnCount() {
+    void considersOnlyServersAllowedByPlacement() {
         assertProblem(
-                create(sized(513).replaceFirst("\\{", "{\"placement\": {\"only\": [\"beta\"]}, ")),
+                create(specWithMemory(513).replaceFirst("\\{", "{\"placement\": {\"only\": [\"beta\"]}, ")),
                 422,
                 "no-server-fits",
                 "placement.only. beta: This server has only 512 MiB");
@@ -533,22 +533,22 @@ class HttpApiTest {
     /** Gamma is a witness, and runs none. */
     @ParameterizedTest
     @CsvSource({"only, delta", "prefer, delta", "avoid, delta", "only, gamma"})
-    void aServerThatIsNoneOfTheClustersIsNamed(String field, String name) {
+    void rejectsUnknownServerInPlacement(String field, String name) {
         var placement = "{\"placement\": {\"%s\": [\"alpha\", \"%s\"]}, ".formatted(field, name);
-        var answer = create(TestNode.spec("web").replaceFirst("\\{", placement));
+        var response = create(TestNode.spec("web").replaceFirst("\\{", placement));
 
         assertProblem(
-                answer,
+                response,
                 422,
                 "invalid-spec",
                 "placement.%s[1]: expected one of the cluster's servers (alpha, beta), but got '%s'"
                         .formatted(field, name));
-        assertThat(answer.body().at("/faults")).hasSize(1);
-        assertThat(node.admin.requests).isEmpty();
+        assertThat(response.body().at("/faults")).hasSize(1);
+        assertThat(node.cluster.requests).isEmpty();
     }
 
     /** Of which no other server has a copy. */
-    private static String withADisk(String name) {
+    private static String specWithEphemeralDisk(String name) {
         return TestNode.spec(name)
                 .replace(
                         "\"nics\"",
@@ -556,32 +556,32 @@ class HttpApiTest {
     }
 
     @Test
-    void refusalsOfTheEntityAreMapped() {
+    void mapsEntityRejectionsToHttpErrors() {
         assertProblem(node.post("/api/v1/vms/none/start"), 404, "vm-not-found");
-        node.create("web");
+        node.createVm("web");
         assertProblem(
                 node.send("DELETE", "/api/v1/vms/web", "", ""), 409, "conflict", "not stopped");
-        var component =
-                withADisk("two")
+        var componentSpec =
+                specWithEphemeralDisk("two")
                         .replace(
                                 "{\"name\": \"two\"",
                                 "{\"level\": \"component\", \"name\": \"two\"");
-        assertProblem(create(component), 422, "unsupported", "COMPONENT", "MIRRORED");
-        assertThat(node.admin.state(new VmName("two"))).isInstanceOf(VmState.Absent.class);
+        assertProblem(create(componentSpec), 422, "unsupported", "COMPONENT", "MIRRORED");
+        assertThat(node.cluster.state(new VmName("two"))).isInstanceOf(VmState.Absent.class);
     }
 
     @Test
-    void anUnknownOutcomeIsCalledSo() {
-        node.create("web");
-        node.admin.silent = true;
-        var answer = node.post("/api/v1/vms/web/stop");
-        assertProblem(answer, 503, "outcome-unknown", "may or may not");
-        assertThat(answer.body().path("hint").asText()).contains("/api/v1/vms/web", "safe");
-        assertThat(answer.body().path("safeToRepeat").asBoolean()).isTrue();
+    void reportsUnknownOutcomeOnTimeoutOrFailure() {
+        node.createVm("web");
+        node.cluster.isUnresponsive = true;
+        var response = node.post("/api/v1/vms/web/stop");
+        assertProblem(response, 503, "outcome-unknown", "may or may not");
+        assertThat(response.body().path("hint").asText()).contains("/api/v1/vms/web", "safe");
+        assertThat(response.body().path("safeToRepeat").asBoolean()).isTrue();
         assertProblem(node.get("/api/v1/vms/web"), 503, "not-answering", "Nothing was changed");
 
-        node.admin.silent = false;
-        node.admin.failure = Optional.of(new IllegalStateException("journal lost its leader"));
+        node.cluster.isUnresponsive = false;
+        node.cluster.vmRequestFailure = Optional.of(new IllegalStateException("journal lost its leader"));
         assertProblem(
                 node.send("DELETE", "/api/v1/vms/web?force=true", "", ""),
                 503,
@@ -590,48 +590,48 @@ class HttpApiTest {
     }
 
     @Test
-    void whatCanBeSeenToBeDoneIsToldAlsoWhenTheAnswerIsLost() {
-        node.create("web");
-        node.admin.requests.clear();
-        node.admin.lost.set(1);
+    void succeedsDespiteLostReplyIfVmStateShowsChange() {
+        node.createVm("web");
+        node.cluster.requests.clear();
+        node.cluster.repliesToDrop.set(1);
 
-        var answer = node.post("/api/v1/vms/web/stop");
+        var response = node.post("/api/v1/vms/web/stop");
 
-        assertThat(answer.status()).isEqualTo(202);
-        assertThat(answer.body().path("desired").asText()).isEqualTo("STOPPED");
-        assertThat(node.admin.requests).containsExactly(new VmInput.Stop(false));
+        assertThat(response.status()).isEqualTo(202);
+        assertThat(response.body().path("desired").asText()).isEqualTo("STOPPED");
+        assertThat(node.cluster.requests).containsExactly(new VmInput.Stop(false));
     }
 
     @Test
-    void whatCanNotBeSeenToBeDoneIsUnknown() {
-        node.create("web");
-        node.admin.requests.clear();
-        node.admin.lost.set(1);
+    void reportsUnknownOutcomeWhenReplyToDeleteIsLost() {
+        node.createVm("web");
+        node.cluster.requests.clear();
+        node.cluster.repliesToDrop.set(1);
 
-        var answer = node.send("DELETE", "/api/v1/vms/web?force=true", "", "");
+        var response = node.send("DELETE", "/api/v1/vms/web?force=true", "", "");
 
-        assertProblem(answer, 503, "outcome-unknown");
-        assertThat(node.admin.requests).containsExactly(new VmInput.Delete(true));
+        assertProblem(response, 503, "outcome-unknown");
+        assertThat(node.cluster.requests).containsExactly(new VmInput.Delete(true));
     }
 
     /** What others have decided since is not known to a node that is cut off. */
     @Test
-    void aNodeThatIsCutOffSeesNothingDone() {
-        node.create("web");
-        node.admin.cutOff = true;
-        node.admin.lost.set(1);
+    void partitionedNodeReportsUnknownOutcomeAfterLostReply() {
+        node.createVm("web");
+        node.cluster.isPartitioned = true;
+        node.cluster.repliesToDrop.set(1);
 
         assertProblem(node.post("/api/v1/vms/web/stop"), 503, "outcome-unknown");
     }
 
     @Test
-    void ourOwnFaultsShowNoInnards() {
-        node.admin.broken = true;
+    void internalErrorRevealsNoDetails() {
+        node.cluster.failsLookups = true;
 
-        var answer = node.get("/api/v1/vms/web");
+        var response = node.get("/api/v1/vms/web");
 
-        assertProblem(answer, 500, "internal", "reference");
-        assertThat(answer.body().toString()).doesNotContain("secret");
+        assertProblem(response, 500, "internal", "reference");
+        assertThat(response.body().toString()).doesNotContain("secret");
     }
 
     @ParameterizedTest
@@ -646,10 +646,10 @@ class HttpApiTest {
                 "/favicon.ico"
             })
     void unknownPathsAreNotFound(String path) {
-        var answer = node.get(path);
+        var response = node.get(path);
 
-        assertProblem(answer, 404, "unknown-path");
-        assertThat(answer.body().path("hint").asText()).contains("/api/v1/vms", "/api/v1/images");
+        assertProblem(response, 404, "unknown-path");
+        assertThat(response.body().path("hint").asText()).contains("/api/v1/vms", "/api/v1/images");
     }
 
     @ParameterizedTest
@@ -660,11 +660,11 @@ class HttpApiTest {
         "DELETE, /api/v1/servers, 'GET, POST'",
         "POST, /api/v1/events/stream, GET",
     })
-    void wrongMethodsAreToldTheRightOnes(String method, String path, String allow) {
-        var answer = node.send(method, path, "application/json", "{}");
+    void unsupportedMethodReturnsAllowHeader(String method, String path, String allowedMethods) {
+        var response = node.send(method, path, "application/json", "{}");
 
-        assertProblem(answer, 405, "method-not-allowed", method);
-        assertThat(answer.raw().headers().firstValue("Allow")).hasValue(allow);
+        assertProblem(response, 405, "method-not-allowed", method);
+        assertThat(response.raw().headers().firstValue("Allow")).hasValue(allowedMethods);
     }
 
     @ParameterizedTest
@@ -683,21 +683,21 @@ class HttpApiTest {
         "GET, /api/v1/events?from=99999999999999999999, from",
         "GET, /api/v1/events/stream?from=-1, from",
     })
-    void wrongParametersAreRefused(String method, String path, String detail) {
+    void rejectsInvalidParameters(String method, String path, String detail) {
         assertProblem(node.send(method, path, "", ""), 400, "invalid-parameter", detail);
-        assertThat(node.admin.requests).isEmpty();
+        assertThat(node.cluster.requests).isEmpty();
     }
 
-    private TestNode.Answer create(String spec) {
+    private TestNode.Response create(String spec) {
         return node.send("POST", "/api/v1/vms", "application/json", spec);
     }
 
-    private static String sized(int memoryMiB) {
+    private static String specWithMemory(int memoryMiB) {
         return TestNode.spec("web").replace("128", String.valueOf(memoryMiB));
     }
 
-    private static List<String> names(JsonNode node) {
-        return StreamSupport.stream(node.properties().spliterator(), false)
+    private static List<String> fieldNames(JsonNode object) {
+        return StreamSupport.stream(object.properties().spliterator(), false)
                 .map(Map.Entry::getKey)
                 .toList();
     }

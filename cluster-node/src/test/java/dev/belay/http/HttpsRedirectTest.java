@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.tls.SelfSignedCertificate;
-import dev.belay.tls.Trust;
+import dev.belay.tls.ClientTls;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -22,42 +22,42 @@ import org.junit.jupiter.api.io.TempDir;
 
 @Timeout(120)
 class HttpsRedirectTest {
-    private static final ActorTestKit KIT = ActorTestKit.create();
+    private static final ActorTestKit TEST_KIT = ActorTestKit.create();
 
     @AfterAll
     static void close() {
-        KIT.shutdownTestKit();
+        TEST_KIT.shutdownTestKit();
     }
 
     @Test
-    void aBrowserIsRedirectedToHttpsAndAProgramIsNot(@TempDir Path folder) throws Exception {
-        var certificate = SelfSignedCertificate.in(folder, "alpha", "127.0.0.1", Instant.now());
+    void httpsRedirectAppliesToWebConsoleButNotToApi(@TempDir Path directory) throws Exception {
+        var certificate = SelfSignedCertificate.loadOrCreate(directory, "alpha", "127.0.0.1", Instant.now());
         var endpoint =
                 new Endpoint(
-                        "127.0.0.1", 0, new Gate(Optional.empty()), Optional.of(certificate.tls()));
+                        "127.0.0.1", 0, new SharedTokenAuth(Optional.empty()), Optional.of(certificate.sslContext()));
         var server =
                 HttpServer.start(
-                                KIT.system(),
+                                TEST_KIT.system(),
                                 endpoint,
-                                new FakeAdmin().api(Limits.DEFAULT, endpoint))
+                                new FakeCluster().api(ApiLimits.DEFAULT, endpoint))
                         .toCompletableFuture()
                         .get();
-        var plain = URI.create("http://127.0.0.1:" + server.address().getPort() + "/");
+        var httpUrl = URI.create("http://127.0.0.1:" + server.address().getPort() + "/");
         try (var client =
                 HttpClient.newBuilder()
                         .followRedirects(HttpClient.Redirect.NORMAL)
-                        .sslContext(Trust.only(Optional.of(certificate.fingerprint())))
+                        .sslContext(ClientTls.pinnedTo(Optional.of(certificate.fingerprint())))
                         .build()) {
-            var page = client.send(HttpRequest.newBuilder(plain).build(), BodyHandlers.ofString());
+            var page = client.send(HttpRequest.newBuilder(httpUrl).build(), BodyHandlers.ofString());
             assertThat(page.uri()).hasScheme("https");
             assertThat(page.body()).contains("Belay");
-            var shown = (X509Certificate) page.sslSession().orElseThrow().getPeerCertificates()[0];
-            assertThat(shown.getExtendedKeyUsage())
+            var serverCertificate = (X509Certificate) page.sslSession().orElseThrow().getPeerCertificates()[0];
+            assertThat(serverCertificate.getExtendedKeyUsage())
                     .as("serverAuth")
                     .containsExactly("1.3.6.1.5.5.7.3.1");
             assertThatThrownBy(() ->
                             client.send(
-                                    HttpRequest.newBuilder(plain.resolve("/api/v1/vms")).build(),
+                                    HttpRequest.newBuilder(httpUrl.resolve("/api/v1/vms")).build(),
                                     BodyHandlers.ofString()))
                     .isInstanceOf(IOException.class);
         }

@@ -23,19 +23,19 @@ import java.util.concurrent.ConcurrentHashMap;
  * there, every field that is required, and none that is not named.
  */
 final class OpenApiDocument {
-    static final OpenApiDocument READ = new OpenApiDocument();
+    static final OpenApiDocument INSTANCE = new OpenApiDocument();
 
-    private static final String BASE = "/api/v1";
+    private static final String BASE_PATH = "/api/v1";
 
     private final JsonNode document;
     private final SchemaRegistry schemas =
             SchemaRegistry.withDefaultDialect(SpecificationVersion.DRAFT_2020_12);
-    private final Map<JsonNode, Schema> checks = new ConcurrentHashMap<>();
+    private final Map<JsonNode, Schema> validators = new ConcurrentHashMap<>();
 
     private OpenApiDocument() {
         try (var in = HttpApi.class.getResourceAsStream("openapi.yaml")) {
             document = new YAMLMapper().readTree(Objects.requireNonNull(in));
-            document.path("components").path("schemas").forEach(OpenApiDocument::tighten);
+            document.path("components").path("schemas").forEach(OpenApiDocument::toStrictJsonSchema);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -45,7 +45,7 @@ final class OpenApiDocument {
      * Says in today's JSON Schema what OpenAPI 3.0 says in its own: {@code nullable} widens the
      * type beside it and nothing else.
      */
-    private static void tighten(JsonNode schema) {
+    private static void toStrictJsonSchema(JsonNode schema) {
         if (schema instanceof ObjectNode object) {
             if (schema.path("nullable").isBoolean()) {
                 assertThat(schema.path("type").isTextual())
@@ -59,61 +59,61 @@ final class OpenApiDocument {
                 object.put("additionalProperties", false);
             }
         }
-        schema.forEach(OpenApiDocument::tighten);
+        schema.forEach(OpenApiDocument::toStrictJsonSchema);
     }
 
-    void assertDescribes(String method, HttpResponse<String> answer) throws IOException {
-        var path = answer.uri().getRawPath();
-        var what = "%s %s: %d %s".formatted(method, path, answer.statusCode(), answer.body());
-        var type = answer.headers().firstValue("Content-Type").orElse("").replaceFirst(";.*", "");
+    void assertResponseConforms(String method, HttpResponse<String> response) throws IOException {
+        var path = response.uri().getRawPath();
+        var description = "%s %s: %d %s".formatted(method, path, response.statusCode(), response.body());
+        var contentType = response.headers().firstValue("Content-Type").orElse("").replaceFirst(";.*", "");
         var content =
                 operation(method, path)
-                        .map(operation -> response(operation, answer.statusCode()))
+                        .map(operation -> responseSpec(operation, response.statusCode()))
                         // No path of the API, or no method of that path: a problem says so.
-                        .orElseGet(() -> resolved("#/components/responses/Failure"))
+                        .orElseGet(() -> resolve("#/components/responses/Failure"))
                         .path("content");
 
-        assertThat(content.properties()).as(what).extracting(Map.Entry::getKey).contains(type);
-        if (type.endsWith("json")) {
-            var schema = content.path(type).path("schema");
-            assertThat(check(schema).validate(new ObjectMapper().readTree(answer.body())))
-                    .as(what)
+        assertThat(content.properties()).as(description).extracting(Map.Entry::getKey).contains(contentType);
+        if (contentType.endsWith("json")) {
+            var schema = content.path(contentType).path("schema");
+            assertThat(validatorFor(schema).validate(new ObjectMapper().readTree(response.body())))
+                    .as(description)
                     .isEmpty();
         }
     }
 
     /** References in it lead to the components. */
-    private Schema check(JsonNode schema) {
-        return checks.computeIfAbsent(
+    private Schema validatorFor(JsonNode schema) {
+        return validators.computeIfAbsent(
                 schema,
                 _ -> {
-                    var whole = new ObjectMapper().createObjectNode();
-                    whole.putArray("allOf").add(schema);
+                    var root = new ObjectMapper().createObjectNode();
+                    root.putArray("allOf").add(schema);
                     return schemas.getSchema(
-                            whole.<ObjectNode>set("components", document.path("components")));
+                            root.<ObjectNode>set("components", document.path("components")));
                 });
     }
 
     private Optional<JsonNode> operation(String method, String path) {
         return document.path("paths").properties().stream()
                 .filter(entry ->
-                        path.matches(BASE + entry.getKey().replaceAll("\\{\\w+}", "[^/]+")))
+                        path.matches(BASE_PATH + entry.getKey().replaceAll("\\{\\w+}", "[^/]+")))
                 .map(entry -> entry.getValue().path(method.toLowerCase(Locale.ROOT)))
                 .filter(JsonNode::isObject)
                 .findFirst();
     }
 
-    private JsonNode response(JsonNode operation, int status) {
+    private JsonNode responseSpec(JsonNode operation, int status) {
         var responses = operation.path("responses");
         var response = responses.path(String.valueOf(status));
-        return resolved(response.isMissingNode() ? responses.path("default") : response);
+        return resolve(response.isMissingNode() ? responses.path("default") : response);
     }
 
-    private JsonNode resolved(JsonNode response) {
-        return response.has("$ref") ? resolved(response.path("$ref").asText()) : response;
+    private JsonNode resolve(JsonNode response) {
+        return response.has("$ref") ? resolve(response.path("$ref").asText()) : response;
     }
 
-    private JsonNode resolved(String reference) {
+    private JsonNode resolve(String reference) {
         return document.at(reference.substring(1));
     }
 }

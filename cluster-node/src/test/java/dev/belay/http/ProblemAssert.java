@@ -2,28 +2,28 @@ package dev.belay.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.http.TestNode.Answer;
+import dev.belay.http.TestNode.Response;
 import java.util.List;
 
 /** What every error must have, whatever it is about. */
 public final class ProblemAssert {
     private ProblemAssert() {}
 
-    public static void assertProblem(Answer answer, int status, String code, String... detail) {
-        assertThat(answer.body().path("type").asText())
-                .as("%s", answer.body())
+    public static void assertProblem(Response response, int status, String code, String... detailFragments) {
+        assertThat(response.body().path("type").asText())
+                .as("%s", response.body())
                 .isEqualTo("urn:belay:problem:" + code);
-        assertThat(answer.status()).isEqualTo(status);
-        assertThat(answer.type()).startsWith("application/problem+json");
-        assertThat(answer.body().path("status").asInt()).isEqualTo(status);
-        for (var member : new String[] {"title", "detail", "hint"}) {
-            assertThat(answer.body().path(member).asText()).as(member).isNotBlank();
+        assertThat(response.status()).isEqualTo(status);
+        assertThat(response.contentType()).startsWith("application/problem+json");
+        assertThat(response.body().path("status").asInt()).isEqualTo(status);
+        for (var field : new String[] {"title", "detail", "hint"}) {
+            assertThat(response.body().path(field).asText()).as(field).isNotBlank();
         }
-        assertThat(answer.body().path("instance").asText())
-                .isEqualTo(answer.raw().uri().getRawPath());
-        assertThat(answer.body().path("detail").asText())
+        assertThat(response.body().path("instance").asText())
+                .isEqualTo(response.raw().uri().getRawPath());
+        assertThat(response.body().path("detail").asText())
                 .satisfies(
-                        text -> List.of(detail).forEach(part -> assertThat(text).contains(part)));
-        assertThat(answer.body().toString()).doesNotContain("Exception", "\\tat ");
+                        text -> List.of(detailFragments).forEach(fragment -> assertThat(text).contains(fragment)));
+        assertThat(response.body().toString()).doesNotContain("Exception", "\\tat ");
     }
 }

@@ -7,29 +7,29 @@ import org.junit.jupiter.api.Test;
 
 /** A node does not start unless its handlers are exactly the operations of the OpenAPI document. */
 class RouteTableTest {
-    private static Resource handling(String operationId) {
-        return routes -> routes.on(operationId, _ -> Answers.text(""));
+    private static Resource resourceFor(String operationId) {
+        return routes -> routes.on(operationId, _ -> Responses.text(""));
     }
 
     @Test
-    void anOperationWithoutAHandlerIsNamed() {
+    void reportsOperationWithoutHandler() {
         assertThatIllegalStateException()
-                .isThrownBy(() -> new RouteTable(List.of(handling("listVms"))))
+                .isThrownBy(() -> new RouteTable(List.of(resourceFor("listVms"))))
                 .withMessageContaining("createVm")
                 .withMessageNotContaining("listVms");
     }
 
     @Test
-    void aHandlerWithoutAnOperationIsNamed() {
+    void reportsHandlerWithoutOperation() {
         assertThatIllegalStateException()
-                .isThrownBy(() -> new RouteTable(List.of(handling("undocumented"))))
+                .isThrownBy(() -> new RouteTable(List.of(resourceFor("undocumented"))))
                 .withMessageContaining("no operation undocumented");
     }
 
     @Test
-    void aSecondHandlerIsRefused() {
+    void rejectsDuplicateHandler() {
         assertThatIllegalStateException()
-                .isThrownBy(() -> new RouteTable(List.of(handling("arm"), handling("arm"))))
+                .isThrownBy(() -> new RouteTable(List.of(resourceFor("arm"), resourceFor("arm"))))
                 .withMessageContaining("arm has two handlers");
     }
 }

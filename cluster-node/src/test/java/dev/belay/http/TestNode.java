@@ -3,7 +3,7 @@ package dev.belay.http;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.decision.access.AccessInput;
-import dev.belay.decision.access.Allowance;
+import dev.belay.decision.access.Permissions;
 import dev.belay.decision.access.Role;
 import dev.belay.feature.access.Secrets;
 import dev.belay.tls.SelfSignedCertificate;
@@ -24,40 +24,40 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 /** The real endpoint on a free port of the loopback, in front of a fake cluster. */
 public final class TestNode implements AutoCloseable {
     private static final ObjectMapper MAPPER = new ObjectMapper();
-    static final Limits LIMITS =
-            new Limits(
+    static final ApiLimits LIMITS =
+            new ApiLimits(
                     Duration.ofMillis(500),
                     Duration.ofMillis(200),
-                    Limits.DEFAULT.vms(),
-                    Limits.DEFAULT.rate());
+                    ApiLimits.DEFAULT.maxVms(),
+                    ApiLimits.DEFAULT.rate());
 
-    public final FakeAdmin admin = new FakeAdmin();
+    public final FakeCluster cluster = new FakeCluster();
     public final HttpClient client = HttpClient.newHttpClient();
     private final ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "http-test");
     private final HttpServer server;
 
     public TestNode() {
-        this(new Gate(Optional.empty()), Optional.empty());
+        this(new SharedTokenAuth(Optional.empty()), Optional.empty());
     }
 
-    public TestNode(Gate gate, Optional<SSLContext> tls) {
-        this(gate, tls, LIMITS);
+    public TestNode(SharedTokenAuth authenticator, Optional<SSLContext> tls) {
+        this(authenticator, tls, LIMITS);
     }
 
-    TestNode(Limits limits) {
-        this(new Gate(Optional.empty()), Optional.empty(), limits);
+    TestNode(ApiLimits limits) {
+        this(new SharedTokenAuth(Optional.empty()), Optional.empty(), limits);
     }
 
-    private TestNode(Gate gate, Optional<SSLContext> tls, Limits limits) {
-        this(new Endpoint("127.0.0.1", 0, gate, tls), limits);
+    private TestNode(SharedTokenAuth authenticator, Optional<SSLContext> tls, ApiLimits limits) {
+        this(new Endpoint("127.0.0.1", 0, authenticator, tls), limits);
     }
 
     /** One that people on other machines reach, with a certificate of its own. */
     public TestNode(SelfSignedCertificate certificate) {
         this(
-                new Endpoint("127.0.0.1", 0, new Gate(Optional.empty()), Optional.empty())
-                        .with(new Endpoint.Outer("127.0.0.1", certificate))
-                        .outside()
+                new Endpoint("127.0.0.1", 0, new SharedTokenAuth(Optional.empty()), Optional.empty())
+                        .withRemoteAccess(new Endpoint.RemoteAccess("127.0.0.1", certificate))
+                        .remoteEndpoint()
                         .orElseThrow(),
                 LIMITS);
     }
@@ -65,36 +65,36 @@ public final class TestNode implements AutoCloseable {
     /**
      * @param setup changes the fake cluster before the API is created
      */
-    public TestNode(Consumer<FakeAdmin> setup) {
+    public TestNode(Consumer<FakeCluster> setup) {
         this(
-                new Endpoint("127.0.0.1", 0, new Gate(Optional.empty()), Optional.empty()),
+                new Endpoint("127.0.0.1", 0, new SharedTokenAuth(Optional.empty()), Optional.empty()),
                 LIMITS,
                 setup);
     }
 
-    private TestNode(Endpoint endpoint, Limits limits) {
+    private TestNode(Endpoint endpoint, ApiLimits limits) {
         this(endpoint, limits, _ -> {});
     }
 
-    private TestNode(Endpoint endpoint, Limits limits, Consumer<FakeAdmin> setup) {
-        setup.accept(admin);
+    private TestNode(Endpoint endpoint, ApiLimits limits, Consumer<FakeCluster> setup) {
+        setup.accept(cluster);
         server =
-                HttpServer.start(system, endpoint, admin.api(limits, endpoint))
+                HttpServer.start(system, endpoint, cluster.api(limits, endpoint))
                         .toCompletableFuture()
                         .join();
     }
 
     /** Lets somebody in, and tells the word with which they choose a password. */
     public String invite(String name) {
-        var word = Secrets.invitation();
-        var wish =
+        var invitation = Secrets.newInvitationCode();
+        var request =
                 new AccessInput.AddUser(
-                        name, new Allowance(Role.VIEWER, List.of()), Secrets.ofInvitation(word));
-        admin.request(wish, Caller.ROOT.asks(wish));
-        return word;
+                        name, new Permissions(Role.VIEWER, List.of()), Secrets.hashInvitation(invitation));
+        cluster.request(request, Caller.ROOT.auditEvent(request));
+        return invitation;
     }
 
-    public record Answer(int status, String type, JsonNode body, HttpResponse<String> raw) {}
+    public record Response(int status, String contentType, JsonNode body, HttpResponse<String> raw) {}
 
     public URI uri() {
         return server.uri();
@@ -104,30 +104,30 @@ public final class TestNode implements AutoCloseable {
         return server.address().getPort();
     }
 
-    public Answer get(String path) {
+    public Response get(String path) {
         return send("GET", path, "", "");
     }
 
-    public Answer post(String path) {
+    public Response post(String path) {
         return send("POST", path, "", "");
     }
 
-    public Answer send(String method, String path, String type, String body) {
+    public Response send(String method, String path, String contentType, String body) {
         var request =
                 HttpRequest.newBuilder(uri().resolve(path))
                         .method(method, HttpRequest.BodyPublishers.ofString(body))
                         .timeout(Duration.ofSeconds(20));
-        if (!type.isEmpty()) {
-            request.header("Content-Type", type);
+        if (!contentType.isEmpty()) {
+            request.header("Content-Type", contentType);
         }
         try {
             var response = client.send(request.build(), HttpResponse.BodyHandlers.ofString());
-            var kind = response.headers().firstValue("Content-Type").orElse("");
-            OpenApiDocument.READ.assertDescribes(method, response);
-            return new Answer(
+            var responseType = response.headers().firstValue("Content-Type").orElse("");
+            OpenApiDocument.INSTANCE.assertResponseConforms(method, response);
+            return new Response(
                     response.statusCode(),
-                    kind,
-                    kind.contains("json") ? MAPPER.readTree(response.body()) : MAPPER.nullNode(),
+                    responseType,
+                    responseType.contains("json") ? MAPPER.readTree(response.body()) : MAPPER.nullNode(),
                     response);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -145,7 +145,7 @@ public final class TestNode implements AutoCloseable {
                 .formatted(name);
     }
 
-    public Answer create(String name) {
+    public Response createVm(String name) {
         return send("POST", "/api/v1/vms", "application/json", spec(name));
     }
 

@@ -2,7 +2,7 @@ package dev.belay.input;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -21,12 +21,12 @@ class PlainTextTest {
         "'Grüße 日本 \\t|', 'Grüße 日本 \\t|'",
         "'\\r\\nfirst\\r\\r\\n10 %\\r20 %', '\\nfirst\\n10 %\\n20 %'"
     })
-    void aTerminalObeysNothingInIt(String written, String shown) {
-        assertThat(PlainText.lastLines(unescaped(written), 100))
-                .isEqualTo(unescaped(shown).stripTrailing() + "\n");
+    void stripsEscapeSequencesAndControlCharacters(String input, String expected) {
+        assertThat(PlainText.lastLines(unescape(input), 100))
+                .isEqualTo(unescape(expected).stripTrailing() + "\n");
     }
 
-    private static String unescaped(String text) {
+    private static String unescape(String text) {
         return text.replace("\\\\", "\u0001")
                 .replace("\\e", "\u001b")
                 .replace("\\a", "\u0007")
@@ -39,15 +39,15 @@ class PlainTextTest {
     }
 
     @Test
-    void whatARefusalQuotesSteersNoTerminal() {
-        var odd = "a\u001b\u009b\u0085\n\u2066\u2069b";
-        assertThat(Query.shown(odd + "\u202e")).isEqualTo("a??????b?");
-        assertThat(Fields.shown(odd + "\u202e"))
+    void masksControlCharactersInErrorMessages() {
+        var input = "a\u001b\u009b\u0085\n\u2066\u2069b";
+        assertThat(QueryParameters.toDisplayText(input + "\u202e")).isEqualTo("a??????b?");
+        assertThat(FieldReader.toDisplayText(input + "\u202e"))
                 .isEqualTo("a??????b<the invisible character U+202E>");
     }
 
     @Test
-    void onlyTheLastLinesAreGiven() {
+    void returnsOnlyLastLines() {
         assertThat(PlainText.lastLines("one\ntwo\nthree\n\n\n", 2)).isEqualTo("two\nthree\n");
         assertThat(PlainText.lastLines("", 2)).isEmpty();
         assertThat(PlainText.lastLines("\n \u001b[2J\n", 2)).isEmpty();

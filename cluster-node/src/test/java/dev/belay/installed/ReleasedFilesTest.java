@@ -52,7 +52,7 @@ class ReleasedFilesTest {
     }
 
     /** Loads the last release with its own libraries, sharing only the JDK and {@link WireName}. */
-    private static URLClassLoader lastRelease() throws IOException {
+    private static URLClassLoader lastReleaseClassLoader() throws IOException {
         var urls = new ArrayList<URL>();
         try (var jars = Files.newDirectoryStream(releasedJars())) {
             for (var jar : jars) {
@@ -71,34 +71,34 @@ class ReleasedFilesTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"package/belay.conf.example", "docker/belay.conf"})
-    void theSettingsThatBelayBringsAreKnownToTheLastRelease(String file) throws IOException {
+    void lastReleaseSupportsShippedSettings(String file) throws IOException {
         var configuration = Path.of("../deployment", file);
 
         assertThat(configuration).exists();
-        assertThat(NewSettings.in(configuration, releasedJars())).isEmpty();
+        assertThat(UnsupportedSettings.find(configuration, releasedJars())).isEmpty();
     }
 
     @Test
-    void aSettingThatCameLaterIsFound(@TempDir Path folder) throws IOException {
+    void findsSettingUnknownToOlderRelease(@TempDir Path directory) throws IOException {
         var configuration =
                 Files.writeString(
-                        folder.resolve("belay.conf"),
+                        directory.resolve("belay.conf"),
                         "belay { lease.duration = 4s, alerts.command = logger, uplinks.br0 = eno2 }");
-        try (var jar = new ZipOutputStream(Files.newOutputStream(folder.resolve("older.jar")))) {
+        try (var jar = new ZipOutputStream(Files.newOutputStream(directory.resolve("older.jar")))) {
             jar.putNextEntry(new ZipEntry("belay-defaults.conf"));
             jar.write("belay { lease.duration = 3s, uplinks {} }".getBytes(StandardCharsets.UTF_8));
         }
 
-        assertThat(NewSettings.in(configuration, folder)).containsExactly("belay.alerts.command");
+        assertThat(UnsupportedSettings.find(configuration, directory)).containsExactly("belay.alerts.command");
     }
 
     /** The last release would pass over a new component, and fail at a new constant. */
     @ParameterizedTest
     @MethodSource("runtimeFileTypes")
-    void theFilesAboutAVmHaveNothingThatTheLastReleaseLacks(Class<?> type, String releasedName)
+    void vmStateFilesHaveSameMembersAsInLastRelease(Class<?> type, String releasedName)
             throws Exception {
-        try (var released = lastRelease()) {
-            assertThat(parts(type)).isEqualTo(parts(released.loadClass(releasedName)));
+        try (var releaseLoader = lastReleaseClassLoader()) {
+            assertThat(memberNames(type)).isEqualTo(memberNames(releaseLoader.loadClass(releasedName)));
         }
     }
 
@@ -106,19 +106,19 @@ class ReleasedFilesTest {
         return Stream.of(
                 Arguments.of(Manifest.class, RELEASED_MANIFEST),
                 Arguments.of(Manifest.Phase.class, RELEASED_MANIFEST + "$Phase"),
-                Arguments.of(Manifest.Leashed.class, RELEASED_MANIFEST + "$Leashed"),
+                Arguments.of(Manifest.WatchedProcess.class, RELEASED_MANIFEST + "$Leashed"),
                 Arguments.of(PairState.class, RELEASED_PAIR_STATE),
                 Arguments.of(PairState.Stage.class, RELEASED_PAIR_STATE + "$Stage"));
     }
 
-    private static List<String> parts(Class<?> type) {
+    private static List<String> memberNames(Class<?> type) {
         return type.isEnum()
                 ? Stream.of(type.getEnumConstants()).map(Object::toString).sorted().toList()
                 : Stream.of(type.getRecordComponents()).map(WireNames::of).toList();
     }
 
     @Test
-    void theLastReleaseReadsWhatAVmOfItsKindConsistsOf() throws Exception {
+    void manifestSurvivesRoundTripThroughLastRelease() throws Exception {
         var vm = new VmName("web");
         var spec =
                 VmSpec.of(vm, 128)
@@ -132,26 +132,26 @@ class ReleasedFilesTest {
                                                 8)))
                         .withNics(
                                 List.of(new NicSpec("br0", "52:54:00:00:00:01", Optional.empty())));
-        var right = new RunRight(vm, new Epoch(2), new ServerName("alpha"), new Incarnation(1));
-        var manifest = Manifest.starting(right, spec, List.of("bly0.0"), List.of()).toRunning();
+        var runRight = new RunRight(vm, new Epoch(2), new ServerName("alpha"), new Incarnation(1));
+        var manifest = Manifest.starting(runRight, spec, List.of("bly0.0"), List.of()).toRunning();
 
-        try (var released = lastRelease()) {
+        try (var releaseLoader = lastReleaseClassLoader()) {
             var mapper =
-                    released.loadClass(RELEASED_JSON).getField("MAPPER").get(null);
-            var read =
+                    releaseLoader.loadClass(RELEASED_JSON).getField("MAPPER").get(null);
+            var parsedManifest =
                     mapper.getClass()
                             .getMethod("readValue", String.class, Class.class)
                             .invoke(
                                     mapper,
                                     StoredJson.MAPPER.writeValueAsString(manifest),
-                                    released.loadClass(RELEASED_MANIFEST));
-            var written =
+                                    releaseLoader.loadClass(RELEASED_MANIFEST));
+            var json =
                     (String)
                             mapper.getClass()
                                     .getMethod("writeValueAsString", Object.class)
-                                    .invoke(mapper, read);
+                                    .invoke(mapper, parsedManifest);
 
-            assertThat(StoredJson.MAPPER.readValue(written, Manifest.class)).isEqualTo(manifest);
+            assertThat(StoredJson.MAPPER.readValue(json, Manifest.class)).isEqualTo(manifest);
         }
     }
 }

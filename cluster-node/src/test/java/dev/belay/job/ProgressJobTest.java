@@ -27,14 +27,14 @@ class ProgressJobTest {
 
     @Test
     void encodesEachDistinctUpdateAsOneLine() {
-        ProgressJob.Work work =
+        ProgressJob.Task work =
                 job -> {
-                    job.percent(0);
-                    job.percent(0);
-                    job.bytes(1, 4);
-                    job.waitingFor("backups");
-                    job.tell(Progress.ofWarning("slow"));
-                    job.tell(Progress.succeeded(Map.of("removed", List.of("a"))));
+                    job.reportPercent(0);
+                    job.reportPercent(0);
+                    job.reportBytes(1, 4);
+                    job.reportWaiting("backups");
+                    job.send(ProgressLine.ofWarning("slow"));
+                    job.send(ProgressLine.succeeded(Map.of("removed", List.of("a"))));
                 };
 
         assertThat(lines(work))
@@ -48,7 +48,7 @@ class ProgressJobTest {
 
     @Test
     void reportsAnExceptionAsTheLastLine() {
-        ProgressJob.Work work =
+        ProgressJob.Task work =
                 _ -> {
                     throw new IOException("full");
                 };
@@ -67,7 +67,7 @@ class ProgressJobTest {
     void relaysTheLinesOfOtherNodesUnchanged(String line) throws JsonProcessingException {
         var json = line.replace('\'', '"');
 
-        assertThat(Progress.parse(json).text()).isEqualTo(json);
+        assertThat(ProgressLine.parse(json).toJson()).isEqualTo(json);
     }
 
     @Test
@@ -75,10 +75,10 @@ class ProgressJobTest {
         var job = new ProgressJob("test", this::block);
         var kit = ActorTestKit.create();
         try {
-            job.progress().take(1).to(Sink.ignore()).run(kit.system());
+            job.updates().take(1).to(Sink.ignore()).run(kit.system());
 
             assertThat(interrupted.join()).isTrue();
-            assertThatThrownBy(job::ignoreCancel).isInstanceOf(CancellationException.class);
+            assertThatThrownBy(job::disableCancellation).isInstanceOf(CancellationException.class);
         } finally {
             kit.shutdownTestKit();
         }
@@ -87,8 +87,8 @@ class ProgressJobTest {
     @Test
     void committedWorkIsNotCanceled() {
         var job = new ProgressJob("test", this::block);
-        assertThat(job.next()).isPresent();
-        job.ignoreCancel();
+        assertThat(job.nextUpdate()).isPresent();
+        job.disableCancellation();
 
         job.close();
         proceed.countDown();
@@ -110,7 +110,7 @@ class ProgressJobTest {
     }
 
     private void block(ProgressJob job) {
-        job.news().percent(1);
+        job.reporter().reportPercent(1);
         try {
             proceed.await();
             interrupted.complete(Thread.interrupted());
@@ -119,8 +119,8 @@ class ProgressJobTest {
         }
     }
 
-    private static List<String> lines(ProgressJob.Work work) {
-        try (var lines = new ProgressLines(new ProgressJob("test", work))) {
+    private static List<String> lines(ProgressJob.Task work) {
+        try (var lines = new ProgressChannel(new ProgressJob("test", work))) {
             return Stream.generate(lines::read)
                     .takeWhile(line -> line.length > 0)
                     .map(line -> new String(line, StandardCharsets.UTF_8).replace('"', '\''))

@@ -10,17 +10,17 @@ import org.junit.jupiter.api.Test;
 
 class BootRegistrationTest {
     @Test
-    void eachFounderGetsItsFullTimeAndIsGivenUpOnce() {
+    void registersAgainOncePerGenerationAfterJoinTimeout() {
         var registration = new BootRegistration(1, Duration.ofSeconds(24));
-        var generations = new TreeMap<>(Map.of(0, 1, 100, 2, 110, 3, 200, 4));
+        var generationBySecond = new TreeMap<>(Map.of(0, 1, 100, 2, 110, 3, 200, 4));
 
-        var due =
+        var dueSeconds =
                 IntStream.range(0, 300)
                         .filter(second ->
                                 registration.isDueAgain(
-                                        generations.floorEntry(second).getValue(),
+                                        generationBySecond.floorEntry(second).getValue(),
                                         Duration.ofSeconds(second)));
 
-        assertThat(due).containsExactly(134, 224);
+        assertThat(dueSeconds).containsExactly(134, 224);
     }
 }

@@ -13,25 +13,25 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** How a node ends that cannot start. */
 class NodeCommandTest {
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
-    private record End(int code, String said) {}
+    private record Result(int exitCode, String stderr) {}
 
-    private End run(String config) throws IOException {
-        var file = Files.writeString(folder.resolve("belay.conf"), config);
-        var console = System.err;
-        var said = new ByteArrayOutputStream();
-        System.setErr(new PrintStream(said, true, StandardCharsets.UTF_8));
+    private Result run(String config) throws IOException {
+        var file = Files.writeString(directory.resolve("belay.conf"), config);
+        var originalErr = System.err;
+        var stderr = new ByteArrayOutputStream();
+        System.setErr(new PrintStream(stderr, true, StandardCharsets.UTF_8));
         try {
-            return new End(NodeCommand.run(file), said.toString(StandardCharsets.UTF_8));
+            return new Result(NodeCommand.run(file), stderr.toString(StandardCharsets.UTF_8));
         } finally {
-            System.setErr(console);
+            System.setErr(originalErr);
         }
     }
 
     @Test
-    void allMistakesAreSaidAtOnceAndNoSupervisorNeedsToTryAgain() throws IOException {
-        var end =
+    void reportsAllConfigErrorsAndExitsWithNonRetryableCode() throws IOException {
+        var result =
                 run(
                         """
                         belay {
@@ -44,8 +44,8 @@ class NodeCommandTest {
                         }
                         """);
 
-        assertThat(end.code()).isEqualTo(78);
-        assertThat(end.said())
+        assertThat(result.exitCode()).isEqualTo(78);
+        assertThat(result.stderr())
                 .contains("belay.conf has 3 errors", "line 3: belay.lease.duration", "use 30s")
                 .contains("line 4: unknown setting belay.htpp.port", "belay.http.port?")
                 .contains("line 6:", "use 10.0.0.11 without");
@@ -53,8 +53,8 @@ class NodeCommandTest {
 
     /** Its disk may be mounted a moment later. */
     @Test
-    void aFileThatIsMissingMayBeThereAtTheNextTry() throws IOException {
-        var end =
+    void exitsWithRetryableCodeWhenReferencedFileIsMissing() throws IOException {
+        var result =
                 run(
                         """
                         belay.node.name = alpha
@@ -62,7 +62,7 @@ class NodeCommandTest {
                         belay.http.token-file = /none/token
                         """);
 
-        assertThat(end.code()).isEqualTo(1);
-        assertThat(end.said()).contains("line 3", "/none/token");
+        assertThat(result.exitCode()).isEqualTo(1);
+        assertThat(result.stderr()).contains("line 3", "/none/token");
     }
 }

@@ -22,11 +22,11 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** What nodes store and say to each other finds its serializer in a node's configuration. */
 class SerializationTest {
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     @Test
-    void everythingThatNodesStoreOrSayHasABinding() throws IOException {
-        var file = folder.resolve("node.conf");
+    void bindsAllPersistedAndMessageTypesToKryo() throws IOException {
+        var file = directory.resolve("node.conf");
         Files.writeString(
                 file,
                 """
@@ -39,12 +39,12 @@ class SerializationTest {
                                 pekko.actor.provider = local
                                 pekko.coordinated-shutdown.exit-jvm = off
                                 """)
-                        .withFallback(NodeSettings.load(file).pekko());
+                        .withFallback(NodeSettings.load(file).pekkoConfig());
         var system = ActorSystem.create("bindings", BootstrapSetup.create(config).and(KryoSerializer.setup()));
         try {
             var serialization = SerializationExtension.get(system);
 
-            assertThat(types())
+            assertThat(registeredTypes())
                     .isNotEmpty()
                     .allSatisfy(type ->
                             assertThat(serialization.serializerFor(type))
@@ -54,22 +54,22 @@ class SerializationTest {
         }
     }
 
-    private static List<Class<?>> types() {
-        var found = new ArrayList<Class<?>>();
+    private static List<Class<?>> registeredTypes() {
+        var types = new ArrayList<Class<?>>();
         var registry =
                 (KryoTypes.Registry)
                         Proxy.newProxyInstance(
                                 SerializationTest.class.getClassLoader(),
                                 new Class<?>[] {KryoTypes.Registry.class},
-                                (_, _, values) -> {
+                                (_, _, args) -> {
                                     // Only these registrations have an ID and a manifest.
-                                    if (values[1] instanceof String) {
-                                        found.add((Class<?>) values[2]);
+                                    if (args[1] instanceof String) {
+                                        types.add((Class<?>) args[2]);
                                     }
                                     return null;
                                 });
         new DecisionTypes().register(registry);
         new MessageTypes().register(registry);
-        return found;
+        return types;
     }
 }

@@ -18,13 +18,13 @@ class ShutdownLimitTest {
         "Failed to connect to bus, 0",
         "'', 0"
     })
-    void theShortestTimeoutCounts(String lines, int extraMinutes) {
-        assertThat(ShutdownLimit.parse(lines.replace('|', '\n')).extension())
-                .hasMinutes(extraMinutes);
+    void derivesExtensionFromShortestSystemdTimeout(String systemctlOutput, int extensionMinutes) {
+        assertThat(ShutdownLimit.parse(systemctlOutput.replace('|', '\n')).extraTime())
+                .hasMinutes(extensionMinutes);
     }
 
     @Test
-    void anyTimeSpanIsReadToTheSecond() {
+    void parsesTimeSpansWithSecondPrecision() {
         var random = new Random(1);
         for (int run = 0; run < 200; run++) {
             var span = Duration.ofSeconds(random.nextInt(240, 86_400));
@@ -32,7 +32,7 @@ class ShutdownLimitTest {
                     "%dh %dmin %ds 5ms"
                             .formatted(span.toHours(), span.toMinutesPart(), span.toSecondsPart());
 
-            assertThat(ShutdownLimit.parse(text).extension()).isEqualTo(span.minusMinutes(4));
+            assertThat(ShutdownLimit.parse(text).extraTime()).isEqualTo(span.minusMinutes(4));
         }
     }
 }

@@ -6,11 +6,11 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.pair.PairQmp;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpListener;
-import dev.belay.qemu.qmp.QmpTap;
+import dev.belay.qemu.qmp.QmpRecorder;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -18,8 +18,8 @@ import java.util.stream.Stream;
 
 /** A real QEMU that runs its firmware and nothing else, and whoever talks to it. */
 public final class BareQemu implements AutoCloseable {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
-    private static final RunRight RIGHT =
+    private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(60);
+    private static final RunRight RUN_RIGHT =
             new RunRight(
                     new VmName("web"), new Epoch(1), new ServerName("alpha"), new Incarnation(1));
 
@@ -27,15 +27,15 @@ public final class BareQemu implements AutoCloseable {
     private final QmpClient client;
 
     /**
-     * @param dir for its socket
+     * @param socketDir for its socket
      */
-    public BareQemu(Path dir, String... arguments) throws IOException {
-        var socket = dir.resolve("qmp");
+    public BareQemu(Path socketDir, String... arguments) throws IOException {
+        var socket = socketDir.resolve("qmp");
         process =
                 new ProcessBuilder(
                                 Stream.concat(
                                                 Stream.of(
-                                                        QemuLab.program("BELAY_QEMU").toString(),
+                                                        QemuLab.pathFromEnv("BELAY_QEMU").toString(),
                                                         "-m",
                                                         "64",
                                                         "-nodefaults",
@@ -50,7 +50,7 @@ public final class BareQemu implements AutoCloseable {
                         .inheritIO()
                         .start();
         try {
-            client = Waiting.reply(QmpClient.connect(socket, PATIENCE, new Deaf(), QmpTap.NONE));
+            client = Await.result(QmpClient.connect(socket, CONNECT_TIMEOUT, new NoOpListener(), QmpRecorder.NONE));
         } catch (RuntimeException e) {
             process.destroyForcibly();
             throw e;
@@ -58,7 +58,7 @@ public final class BareQemu implements AutoCloseable {
     }
 
     public PairQmp qmp() {
-        return new PairQmp(RIGHT, () -> client);
+        return new PairQmp(RUN_RIGHT, () -> client);
     }
 
     public ProcessHandle process() {
@@ -71,14 +71,14 @@ public final class BareQemu implements AutoCloseable {
         process.destroyForcibly().onExit().join();
     }
 
-    private static final class Deaf implements QmpListener {
+    private static final class NoOpListener implements QmpListener {
         @Override
         public void onEvent(String name, JsonNode data) {
             // Nobody asks.
         }
 
         @Override
-        public void onClose(String why) {
+        public void onClose(String reason) {
             // It is killed at the end.
         }
     }

@@ -21,56 +21,56 @@ import org.junit.jupiter.params.provider.EnumSource;
 @Timeout(value = 40, unit = TimeUnit.MINUTES)
 class KvmTest {
     @SuppressWarnings("NullAway.Init")
-    private static Process scenarios;
+    private static Process scenarioProcess;
 
     @BeforeAll
     @Timeout(value = 20, unit = TimeUnit.MINUTES)
     static void start(@TempDir Path dir) throws IOException {
-        var failure = LocalKvm.failure();
+        var kvmProblem = LocalKvm.findFailure();
         System.out.println(
-                failure.map("Using an emulated host: "::concat).orElse("Using this machine's KVM"));
+                kvmProblem.map("Using an emulated host: "::concat).orElse("Using this machine's KVM"));
         var builder =
                 new ProcessBuilder(
                         "../src/test/resources/java-with-kvm.sh",
-                        failure.isPresent() ? dir.toString() : "--here",
+                        kvmProblem.isPresent() ? dir.toString() : "--here",
                         "-Dbelay.deep=" + Boolean.getBoolean("belay.deep"),
                         KvmScenarios.class.getName());
         builder.environment().put("CLASSPATH", System.getProperty("java.class.path"));
-        scenarios = builder.redirectErrorStream(true).start();
+        scenarioProcess = builder.redirectErrorStream(true).start();
         // A timeout cannot interrupt a read from a pipe.
-        CompletableFuture.delayedExecutor(90, TimeUnit.MINUTES).execute(scenarios::destroyForcibly);
-        assertThat(result()).isEqualTo("ready");
+        CompletableFuture.delayedExecutor(90, TimeUnit.MINUTES).execute(scenarioProcess::destroyForcibly);
+        assertThat(readResult()).isEqualTo("ready");
     }
 
     @AfterAll
     static void stop() {
-        scenarios.destroyForcibly().onExit().join();
+        scenarioProcess.destroyForcibly().onExit().join();
     }
 
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "VLAN")
-    void itWorksWithKvm(KvmScenarios.Scenario scenario) throws IOException {
+    void scenarioPassesOnKvm(KvmScenarios.Scenario scenario) throws IOException {
         run(scenario);
     }
 
     /** This needs the host's kernel as much as its KVM: not every test machine has VLANs. */
     @Test
-    void aVlanWorksThroughUplinkFailoverMigrationAndTakeover() throws IOException {
+    void vlanSurvivesUplinkFailoverMigrationAndTakeover() throws IOException {
         run(KvmScenarios.Scenario.VLAN);
     }
 
     private static void run(KvmScenarios.Scenario scenario) throws IOException {
         System.out.println("Scenario " + scenario);
-        scenarios.outputWriter().append(scenario + "\n").flush();
+        scenarioProcess.outputWriter().append(scenario + "\n").flush();
 
-        assertThat(result()).as(scenario.name()).isEqualTo("passed");
+        assertThat(readResult()).as(scenario.name()).isEqualTo("passed");
     }
 
-    private static String result() throws IOException {
-        var output = scenarios.inputReader();
+    private static String readResult() throws IOException {
+        var output = scenarioProcess.inputReader();
         for (var line = output.readLine(); line != null; line = output.readLine()) {
-            if (line.startsWith(KvmScenarios.RESULT)) {
-                return line.substring(KvmScenarios.RESULT.length());
+            if (line.startsWith(KvmScenarios.RESULT_PREFIX)) {
+                return line.substring(KvmScenarios.RESULT_PREFIX.length());
             }
             System.out.println(line);
         }

@@ -3,13 +3,13 @@ package dev.belay.qemu;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.decision.CopyStage;
-import dev.belay.decision.Past;
+import dev.belay.decision.SyncStage;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.KernelBoot;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmSpec;
@@ -32,7 +32,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 /** Two servers for tests, their guests in one bridge. */
 final class PairLab implements AutoCloseable {
     static final String VM = "web";
-    private static final int GUEST = 1;
+    private static final int GUEST_NUMBER = 1;
 
     final QemuLab a;
     final QemuLab b;
@@ -49,29 +49,29 @@ final class PairLab implements AutoCloseable {
         this(PairSettings.DEFAULT);
     }
 
-    PairLab(PairSettings pairs) throws IOException {
-        a = new QemuLab(0, pairs);
+    PairLab(PairSettings pairSettings) throws IOException {
+        a = new QemuLab(0, pairSettings);
         try {
-            b = new QemuLab(1, pairs);
+            b = new QemuLab(1, pairSettings);
         } catch (IOException | RuntimeException e) {
             a.close();
             throw e;
         }
-        spec = system(a.spec(VM, GUEST, List.of(disk("root"))));
+        spec = atSystemLevel(a.spec(VM, GUEST_NUMBER, List.of(disk("root"))));
     }
 
-    /** One processor, one disk that is mirrored, one card, unless {@link #becomes} was said. */
+    /** One processor, one disk that is mirrored, one card, unless {@link #useSpec} was said. */
     VmSpec spec() {
         return spec;
     }
 
-    void becomes(VmSpec other) {
-        spec = other;
+    void useSpec(VmSpec newSpec) {
+        spec = newSpec;
     }
 
-    void becomes(VmSpec other, PairPurpose next) {
-        spec = other;
-        purpose = next;
+    void useSpec(VmSpec newSpec, PairPurpose newPurpose) {
+        spec = newSpec;
+        purpose = newPurpose;
     }
 
     static DiskSpec disk(String name) {
@@ -79,92 +79,92 @@ final class PairLab implements AutoCloseable {
     }
 
     /** The same, with one more word on its kernel's command line. */
-    static Optional<KernelBoot> boot(VmSpec spec, String word) {
+    static Optional<KernelBoot> bootWithArgument(VmSpec spec, String argument) {
         return spec.boot()
                 .map(boot ->
                         new KernelBoot(
-                                boot.kernel(), boot.initrd(), boot.commandLine() + " " + word));
+                                boot.kernel(), boot.initrd(), boot.commandLine() + " " + argument));
     }
 
     /** Its connections outlive several takeovers. */
-    static VmSpec system(VmSpec spec) {
-        return spec.withBoot(boot(spec, "sysctl.net.ipv4.tcp_syncookies=2"))
-                .withLevel(Level.SYSTEM);
+    static VmSpec atSystemLevel(VmSpec spec) {
+        return spec.withBoot(bootWithArgument(spec, "sysctl.net.ipv4.tcp_syncookies=2"))
+                .withLevel(ProtectionLevel.SYSTEM);
     }
 
-    RunRight right(int epoch) {
-        return a.right(VM, epoch);
+    RunRight runRight(int epoch) {
+        return a.runRight(VM, epoch);
     }
 
     String guestAddress() {
-        return a.guestAddress(GUEST);
+        return a.guestAddress(GUEST_NUMBER);
     }
 
-    boolean answersIpv4(Duration limit) {
-        return answers(guestAddress(), limit);
+    boolean isReachableOverIpv4(Duration timeout) {
+        return isReachable(guestAddress(), timeout);
     }
 
     /** The link-local address of its first NIC. */
     String guestIpv6() {
-        return "fe80::5054:ff:fe78:%d%%%s".formatted(10 + GUEST, a.bridge);
+        return "fe80::5054:ff:fe78:%d%%%s".formatted(10 + GUEST_NUMBER, a.bridge);
     }
 
-    boolean answersIpv6(Duration limit) {
-        return answers(guestIpv6(), limit);
+    boolean isReachableOverIpv6(Duration timeout) {
+        return isReachable(guestIpv6(), timeout);
     }
 
-    private static boolean answers(String host, Duration limit) {
+    private static boolean isReachable(String host, Duration timeout) {
         try {
-            return QemuLab.ask(host, 7, "hello", limit).equals("1 hello");
+            return QemuLab.request(host, 7, "hello", timeout).equals("1 hello");
         } catch (IOException e) {
             return false;
         }
     }
 
-    void start(QemuLab on, int epoch) throws InterruptedException {
-        QemuLab.get(
-                on.hypervisor()
+    void start(QemuLab server, int epoch) throws InterruptedException {
+        QemuLab.awaitResult(
+                server.hypervisor()
                         .replicas()
-                        .start(right(epoch), spec(), epoch == 1 ? Past.NONE : Past.RAN));
-        a.awaitEcho(GUEST);
+                        .start(runRight(epoch), spec(), epoch == 1 ? DiskHistory.NONE : DiskHistory.HAS_RUN));
+        a.awaitEcho(GUEST_NUMBER);
     }
 
     /** Prepares a second and raises. */
-    List<Timing> raise(QemuLab primary, int own, QemuLab secondary, int other) {
-        return QemuLab.get(raising(primary, own, secondary, other));
+    List<Timing> sync(QemuLab primary, int primaryEpoch, QemuLab secondary, int secondaryEpoch) {
+        return QemuLab.awaitResult(startSync(primary, primaryEpoch, secondary, secondaryEpoch));
     }
 
-    CompletionStage<List<Timing>> raising(QemuLab primary, int own, QemuLab secondary, int other) {
+    CompletionStage<List<Timing>> startSync(QemuLab primary, int primaryEpoch, QemuLab secondary, int secondaryEpoch) {
         progress.clear();
-        var at =
-                QemuLab.get(
+        var address =
+                QemuLab.awaitResult(
                         secondary
                                 .hypervisor()
                                 .pairs()
                                 .prepareSecondary(
-                                        right(other), right(own), purpose, spec(), Past.RAN));
+                                        runRight(secondaryEpoch), runRight(primaryEpoch), purpose, spec(), DiskHistory.HAS_RUN));
         return primary.hypervisor()
                 .pairs()
-                .raise(
-                        right(own),
-                        right(other),
-                        at,
-                        (CopyStage stage, Integer percent) -> progress.add(stage + " " + percent));
+                .sync(
+                        runRight(primaryEpoch),
+                        runRight(secondaryEpoch),
+                        address,
+                        (SyncStage stage, Integer percent) -> progress.add(stage + " " + percent));
     }
 
     /** The VM gets a shell, and this as its second disk, /dev/vdb. */
-    void withDataDisk(DiskSpec data, PairPurpose next) {
-        becomes(
-                spec.withBoot(boot(spec, "belay.shell=10"))
-                        .withDisks(List.of(disk("root").withFastPath(data.fastPath()), data))
-                        .at(next == PairPurpose.LOCKSTEP ? Level.SYSTEM : Level.RESTART),
-                next);
+    void useDataDisk(DiskSpec dataDisk, PairPurpose newPurpose) {
+        useSpec(
+                spec.withBoot(bootWithArgument(spec, "belay.shell=10"))
+                        .withDisks(List.of(disk("root").withFastPath(dataDisk.fastPath()), dataDisk))
+                        .atLevel(newPurpose == PairPurpose.LOCKSTEP ? ProtectionLevel.SYSTEM : ProtectionLevel.RESTART),
+                newPurpose);
     }
 
-    void inGuest(String script) throws IOException {
+    void runInGuest(String script) throws IOException {
         assertThat(
-                        a.ask(
-                                GUEST,
+                        a.request(
+                                GUEST_NUMBER,
                                 10,
                                 "(%s) </dev/null >/tmp/out 2>&1 && echo ok || xargs </tmp/out"
                                         .formatted(script),
@@ -174,69 +174,69 @@ final class PairLab implements AutoCloseable {
     }
 
     /** Eight writers each cycle through their own part of /dev/vdb, and never flush. */
-    void startWriters(int blocksEach) throws IOException {
-        inGuest(
+    void startWriters(int blocksPerWriter) throws IOException {
+        runInGuest(
                 "for n in 0 1 2 3 4 5 6 7; do while dd if=/dev/urandom of=/dev/vdb bs=4k oflag=direct conv=notrunc seek=$((n * %1$d)) count=%1$d; do :; done 2>/dev/null & done"
-                        .formatted(blocksEach));
+                        .formatted(blocksPerWriter));
     }
 
-    void awaitWrites(QemuLab on, int epoch, int count) {
-        Callable<Long> written =
-                () -> qmp(on, epoch).run("query-blockstats").at("/1/stats/wr_operations").asLong();
-        var patiently = await().atMost(Duration.ofMinutes(2)).pollInterval(Duration.ofMillis(20));
-        long before = patiently.until(written, _ -> true);
-        patiently.until(written, now -> now >= before + count);
+    void awaitWrites(QemuLab server, int epoch, int count) {
+        Callable<Long> writeCount =
+                () -> qmp(server, epoch).run("query-blockstats").at("/1/stats/wr_operations").asLong();
+        var waiter = await().atMost(Duration.ofMinutes(2)).pollInterval(Duration.ofMillis(20));
+        long initialCount = waiter.until(writeCount, _ -> true);
+        waiter.until(writeCount, currentCount -> currentCount >= initialCount + count);
     }
 
-    static Path file(QemuLab on, String name) {
-        return on.settings.disksDir().resolve("legs").resolve(VM).resolve(name);
+    static Path diskFile(QemuLab server, String name) {
+        return server.settings.disksDir().resolve("legs").resolve(VM).resolve(name);
     }
 
     /** Raises, confirms that to the second server, and returns how the disks were synced. */
-    String pair(QemuLab from, int own, QemuLab to, int other) {
-        var how = raise(from, own, to, other).getFirst().what();
-        QemuLab.get(to.hypervisor().pairs().inLockstep(right(other), right(own)));
-        return how;
+    String establishPair(QemuLab from, int primaryEpoch, QemuLab to, int secondaryEpoch) {
+        var syncMethod = sync(from, primaryEpoch, to, secondaryEpoch).getFirst().step();
+        QemuLab.awaitResult(to.hypervisor().pairs().awaitLockstep(runRight(secondaryEpoch), runRight(primaryEpoch)));
+        return syncMethod;
     }
 
-    void kill(QemuLab on, int epoch) {
-        QemuLab.get(
-                on.hypervisor()
+    void kill(QemuLab server, int epoch) {
+        QemuLab.awaitResult(
+                server.hypervisor()
                         .replicas()
-                        .stop(right(epoch).vm(), right(epoch).epoch(), StopMode.KILL));
+                        .stop(runRight(epoch).vm(), runRight(epoch).epoch(), StopMode.KILL));
     }
 
     /** How many lines the guest's disk holds. */
-    long records() throws IOException {
-        return Long.parseLong(a.ask(GUEST, 8, "?", Duration.ofSeconds(30)).split(" ", 2)[0]);
+    long recordCount() throws IOException {
+        return Long.parseLong(a.request(GUEST_NUMBER, 8, "?", Duration.ofSeconds(30)).split(" ", 2)[0]);
     }
 
-    ProcessHandle qemu(QemuLab on, int epoch) throws IOException {
-        return program(on, epoch, ReplicaFiles.Role.QEMU);
+    ProcessHandle qemu(QemuLab server, int epoch) throws IOException {
+        return replicaProcess(server, epoch, ReplicaFiles.Role.QEMU);
     }
 
-    ProcessHandle program(QemuLab on, int epoch, ReplicaFiles.Role role) throws IOException {
-        var right = right(epoch);
-        var files = ReplicaFiles.of(on.settings.runDir(), right.vm(), right.epoch());
+    ProcessHandle replicaProcess(QemuLab server, int epoch, ReplicaFiles.Role role) throws IOException {
+        var runRight = runRight(epoch);
+        var files = ReplicaFiles.of(server.settings.runDir(), runRight.vm(), runRight.epoch());
         var manifest = Manifest.read(files.manifest()).orElseThrow();
-        var leashed =
+        var process =
                 (role == ReplicaFiles.Role.QEMU ? manifest.qemu() : manifest.storage())
                         .orElseThrow();
-        return ProcessHandle.of(leashed.program().pid()).orElseThrow();
+        return ProcessHandle.of(process.program().pid()).orElseThrow();
     }
 
-    static void signal(ProcessHandle process, String name) {
-        Tool.run(Duration.ofSeconds(30), List.of("kill", "-" + name, Long.toString(process.pid())));
+    static void signal(ProcessHandle process, String signalName) {
+        Tool.run(Duration.ofSeconds(30), List.of("kill", "-" + signalName, Long.toString(process.pid())));
     }
 
     /**
      * Nobody finds the guests' bridge, and nothing passes it, until what this returns is closed.
      */
-    Closeable withoutBridge() {
-        var elsewhere = a.bridge + "x";
-        rename(a.bridge, elsewhere);
+    Closeable hideBridge() {
+        var hiddenName = a.bridge + "x";
+        rename(a.bridge, hiddenName);
         return () -> {
-            rename(elsewhere, a.bridge);
+            rename(hiddenName, a.bridge);
             QemuLab.ip("link", "set", a.bridge, "up");
         };
     }
@@ -246,13 +246,13 @@ final class PairLab implements AutoCloseable {
         QemuLab.ip("link", "set", bridge, "name", name);
     }
 
-    PairQmp qmp(QemuLab on, int epoch) {
-        return new PairQmp(right(epoch), () -> on.hypervisor().qmp(right(epoch)));
+    PairQmp qmp(QemuLab server, int epoch) {
+        return new PairQmp(runRight(epoch), () -> server.hypervisor().qmp(runRight(epoch)));
     }
 
     /** Of the storage daemon. */
-    PairQmp disks(QemuLab on, int epoch) {
-        return new PairQmp(right(epoch), () -> on.hypervisor().storageQmp(right(epoch)));
+    PairQmp storageQmp(QemuLab server, int epoch) {
+        return new PairQmp(runRight(epoch), () -> server.hypervisor().storageQmp(runRight(epoch)));
     }
 
     @Override

@@ -21,9 +21,9 @@ import org.junit.jupiter.api.io.TempDir;
 /** Runs QEMU's block layer with and without belay-seek.so. */
 @Tag("disks")
 class PreloadedLibraryTest {
-    private static final Duration PATIENCE = Duration.ofMinutes(1);
-    private static final int BLOCK = 4096;
-    private static final int SIZE = 8 << 20;
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
+    private static final int BLOCK_BYTES = 4096;
+    private static final int IMAGE_BYTES = 8 << 20;
 
     private final String library =
             Path.of(System.getenv("BELAY_LEASH")).resolveSibling("belay-seek.so").toString();
@@ -31,20 +31,20 @@ class PreloadedLibraryTest {
     @TempDir private Path directory;
 
     @Test
-    void smallHolesAreHiddenAndLargeOnesAreKept() throws IOException {
-        var image = image("image", () -> 1);
+    void hidesSmallHolesAndKeepsLargeHoles() throws IOException {
+        var image = createSparseImage("image", () -> 1);
 
-        assertThat(holes("", image)).hasSize(SIZE / 4 / BLOCK);
-        assertThat(holes(library, image)).containsExactly(SIZE / 2L + BLOCK);
+        assertThat(holeLengths("", image)).hasSize(IMAGE_BYTES / 4 / BLOCK_BYTES);
+        assertThat(holeLengths(library, image)).containsExactly(IMAGE_BYTES / 2L + BLOCK_BYTES);
     }
 
     @Test
-    void noLayoutOfHolesLosesData() throws IOException {
+    void preservesDataWithRandomHoleLayouts() throws IOException {
         var random = new Random(1);
         var copy = directory.resolve("copy");
-        for (int longest = 2; longest < 200; longest += 13) {
-            int bound = longest;
-            var image = image("image" + bound, () -> random.nextInt(bound));
+        for (int maxHoleBlocks = 2; maxHoleBlocks < 200; maxHoleBlocks += 13) {
+            int bound = maxHoleBlocks;
+            var image = createSparseImage("image" + bound, () -> random.nextInt(bound));
 
             assertThat(qemuImg(library, "convert", image, copy).output()).isEmpty();
             assertThat(Files.mismatch(image, copy)).as("holes below %d blocks", bound).isNegative();
@@ -52,38 +52,38 @@ class PreloadedLibraryTest {
     }
 
     @Test
-    void zerosAreWrittenWhereZfsRefusesToPunchAHole() throws IOException {
-        var zfs = likeZfs();
-        var zeros = Files.write(directory.resolve("zeros"), new byte[SIZE]);
-        var image = image("image", () -> 0);
+    void writesZerosWhenZfsRefusesToPunchHole() throws IOException {
+        var fakeZfsLibrary = buildFakeZfsLibrary();
+        var zeros = Files.write(directory.resolve("zeros"), new byte[IMAGE_BYTES]);
+        var image = createSparseImage("image", () -> 0);
 
-        assertThat(qemuImg(zfs, "convert", "-n", zeros, image).output())
+        assertThat(qemuImg(fakeZfsLibrary, "convert", "-n", zeros, image).output())
                 .contains("Permission denied");
-        assertThat(qemuImg(zfs + " " + library, "convert", "-n", zeros, image).output()).isEmpty();
+        assertThat(qemuImg(fakeZfsLibrary + " " + library, "convert", "-n", zeros, image).output()).isEmpty();
         assertThat(Files.mismatch(image, zeros)).isNegative();
     }
 
     @Test
-    void onZfsOnlyAnIdleFileIsSearchedForHoles() throws IOException {
-        var preloaded = likeZfs() + " " + library;
-        var image = image("image", () -> 0);
+    void reportsNoHolesInRecentlyModifiedFileOnZfs() throws IOException {
+        var preloadedLibraries = buildFakeZfsLibrary() + " " + library;
+        var image = createSparseImage("image", () -> 0);
 
         Files.setLastModifiedTime(
-                image, FileTime.fromMillis(System.currentTimeMillis() + PATIENCE.toMillis()));
-        assertThat(holes(preloaded, image)).isEmpty();
+                image, FileTime.fromMillis(System.currentTimeMillis() + TIMEOUT.toMillis()));
+        assertThat(holeLengths(preloadedLibraries, image)).isEmpty();
 
         Files.setLastModifiedTime(image, FileTime.fromMillis(0));
-        assertThat(holes(preloaded, image)).containsExactly(SIZE / 2L);
+        assertThat(holeLengths(preloadedLibraries, image)).containsExactly(IMAGE_BYTES / 2L);
     }
 
     /** The first half has a hole of so many blocks after each block, and the second is empty. */
-    private Path image(String name, IntSupplier holeBlocks) throws IOException {
-        var data = new byte[BLOCK];
+    private Path createSparseImage(String name, IntSupplier holeBlocks) throws IOException {
+        var data = new byte[BLOCK_BYTES];
         new Random(2).nextBytes(data);
         try (var file = new RandomAccessFile(directory.resolve(name).toFile(), "rw")) {
-            file.setLength(SIZE);
-            for (int at = 0; at < SIZE / 2; at += BLOCK * (1 + holeBlocks.getAsInt())) {
-                file.seek(at);
+            file.setLength(IMAGE_BYTES);
+            for (int offset = 0; offset < IMAGE_BYTES / 2; offset += BLOCK_BYTES * (1 + holeBlocks.getAsInt())) {
+                file.seek(offset);
                 file.write(data);
             }
             file.getFD().sync();
@@ -91,27 +91,27 @@ class PreloadedLibraryTest {
         return directory.resolve(name);
     }
 
-    private String likeZfs() {
-        var built = directory.resolve("like-zfs.so").toString();
+    private String buildFakeZfsLibrary() {
+        var output = directory.resolve("like-zfs.so").toString();
         var command =
-                List.of("gcc", "-shared", "-fPIC", "-o", built, "src/test/resources/like-zfs.c");
-        assertThat(Tool.run(PATIENCE, command).output()).isEmpty();
-        return built;
+                List.of("gcc", "-shared", "-fPIC", "-o", output, "src/test/resources/like-zfs.c");
+        assertThat(Tool.run(TIMEOUT, command).output()).isEmpty();
+        return output;
     }
 
-    private static List<Long> holes(String preloaded, Path image) throws IOException {
+    private static List<Long> holeLengths(String preloadedLibraries, Path image) throws IOException {
         return new ObjectMapper()
-                .readTree(qemuImg(preloaded, "map", "--output=json", image).output())
+                .readTree(qemuImg(preloadedLibraries, "map", "--output=json", image).output())
                 .valueStream()
                 .filter(range -> !range.path("data").asBoolean())
                 .map(range -> range.path("length").asLong())
                 .toList();
     }
 
-    private static Tool.Result qemuImg(String preloaded, Object... arguments) {
-        var program = Stream.of("env", "LD_PRELOAD=" + preloaded, System.getenv("BELAY_QEMU_IMG"));
+    private static Tool.Result qemuImg(String preloadedLibraries, Object... arguments) {
+        var program = Stream.of("env", "LD_PRELOAD=" + preloadedLibraries, System.getenv("BELAY_QEMU_IMG"));
         return Tool.run(
-                PATIENCE,
+                TIMEOUT,
                 Stream.concat(program, Stream.of(arguments).map(Object::toString)).toList());
     }
 }

@@ -11,7 +11,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.os.BootClock;
 import dev.belay.os.Tool;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.TestSettings;
@@ -46,18 +46,18 @@ public final class QemuLab implements AutoCloseable {
     /** Longer than in production: the machine that runs tests may stall for seconds. */
     static final Duration LEASE = Duration.ofSeconds(10);
 
-    private static final Duration RENEWAL = Duration.ofMillis(500);
+    private static final Duration RENEWAL_INTERVAL = Duration.ofMillis(500);
 
     /** More labs than any test has at once. */
-    private static final int NETWORKS = 9;
+    private static final int MAX_NETWORKS = 9;
 
-    private static final BitSet TAKEN = new BitSet(NETWORKS);
+    private static final BitSet NETWORKS_IN_USE = new BitSet(MAX_NETWORKS);
 
     final Path dir;
     final String bridge;
     final QemuSettings settings;
     final BlockingQueue<ReplicaEvent> events = new LinkedBlockingQueue<>();
-    private final int network;
+    private final int networkNumber;
     private final String subnet;
     private final Duration lease;
     private final ScheduledExecutorService renewals =
@@ -66,14 +66,14 @@ public final class QemuLab implements AutoCloseable {
     private volatile boolean renewing = true;
 
     /**
-     * @param number tells the servers of one test apart
+     * @param serverNumber tells the servers of one test apart
      */
-    QemuLab(int number) throws IOException {
-        this(number, PairSettings.DEFAULT);
+    QemuLab(int serverNumber) throws IOException {
+        this(serverNumber, PairSettings.DEFAULT);
     }
 
-    QemuLab(int number, PairSettings pairs) throws IOException {
-        this(number, pairs, LEASE);
+    QemuLab(int serverNumber, PairSettings pairSettings) throws IOException {
+        this(serverNumber, pairSettings, LEASE);
     }
 
     /** For who waits until its lease is over. */
@@ -81,56 +81,56 @@ public final class QemuLab implements AutoCloseable {
         this(0, PairSettings.DEFAULT, lease);
     }
 
-    private QemuLab(int number, PairSettings pairs, Duration lease) throws IOException {
+    private QemuLab(int serverNumber, PairSettings pairSettings, Duration lease) throws IOException {
         this.lease = lease;
         dir = Files.createTempDirectory("qlab");
-        network = takeNetwork();
-        bridge = "qt" + ProcessHandle.current().pid() + "n" + network;
-        subnet = "10.213." + ((ProcessHandle.current().pid() % 28) * NETWORKS + network);
-        settings = settings(dir, "lab" + number, "BELAY_QEMU", pairs);
+        networkNumber = allocateNetwork();
+        bridge = "qt" + ProcessHandle.current().pid() + "n" + networkNumber;
+        subnet = "10.213." + ((ProcessHandle.current().pid() % 28) * MAX_NETWORKS + networkNumber);
+        settings = settings(dir, "lab" + serverNumber, "BELAY_QEMU", pairSettings);
         // Else it has that of a guest's tap, and another one when that leaves: the guests would go
         // on
         // answering to the old one until they ask again.
-        ip("link", "add", bridge, "address", "02:00:00:78:00:0" + network, "type", "bridge");
+        ip("link", "add", bridge, "address", "02:00:00:78:00:0" + networkNumber, "type", "bridge");
         ip("addr", "add", subnet + ".1/24", "dev", bridge);
-        ip("addr", "add", secondAddress(1) + "/24", "dev", bridge);
+        ip("addr", "add", secondSubnetAddress(1) + "/24", "dev", bridge);
         ip("link", "set", bridge, "up");
-        hypervisor = open();
-        renewals.scheduleAtFixedRate(this::renew, 0, RENEWAL.toMillis(), TimeUnit.MILLISECONDS);
+        hypervisor = createHypervisor();
+        renewals.scheduleAtFixedRate(this::renew, 0, RENEWAL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
     }
 
     /** Its bridge and addresses are no other lab's. */
-    private static int takeNetwork() {
-        synchronized (TAKEN) {
-            int free = TAKEN.nextClearBit(0);
-            if (free >= NETWORKS) {
-                throw new IllegalStateException("Expected at most " + NETWORKS + " labs at once");
+    private static int allocateNetwork() {
+        synchronized (NETWORKS_IN_USE) {
+            int freeNumber = NETWORKS_IN_USE.nextClearBit(0);
+            if (freeNumber >= MAX_NETWORKS) {
+                throw new IllegalStateException("Expected at most " + MAX_NETWORKS + " labs at once");
             }
-            TAKEN.set(free);
-            return free;
+            NETWORKS_IN_USE.set(freeNumber);
+            return freeNumber;
         }
     }
 
-    private static void freeNetwork(int network) {
-        synchronized (TAKEN) {
-            TAKEN.clear(network);
+    private static void freeNetwork(int networkNumber) {
+        synchronized (NETWORKS_IN_USE) {
+            NETWORKS_IN_USE.clear(networkNumber);
         }
     }
 
-    public static QemuSettings settings(Path dir, String server, String systemVariable) {
-        return settings(dir, server, systemVariable, PairSettings.DEFAULT);
+    public static QemuSettings settings(Path dir, String server, String qemuEnvVar) {
+        return settings(dir, server, qemuEnvVar, PairSettings.DEFAULT);
     }
 
     private static QemuSettings settings(
-            Path dir, String server, String systemVariable, PairSettings pairs) {
+            Path dir, String server, String qemuEnvVar, PairSettings pairSettings) {
         return TestSettings.in(dir)
-                .system(program(systemVariable))
+                .qemuBinary(pathFromEnv(qemuEnvVar))
                 .accel(System.getenv().getOrDefault("BELAY_ACCEL", "tcg"))
-                .storageDaemon(program("BELAY_QSD"))
-                .img(program("BELAY_QEMU_IMG"))
-                .leash(strict(dir, program("BELAY_LEASH")))
+                .storageDaemon(pathFromEnv("BELAY_QSD"))
+                .qemuImg(pathFromEnv("BELAY_QEMU_IMG"))
+                .watchdog(strictWatchdog(dir, pathFromEnv("BELAY_LEASH")))
                 .serverName(server)
-                .pairs(pairs)
+                .pairs(pairSettings)
                 .build();
     }
 
@@ -138,10 +138,10 @@ public final class QemuLab implements AutoCloseable {
      * A watchdog whose QEMU rejects deprecated QMP commands. QEMU itself is not wrapped, because a
      * confined script could not run a program from another directory.
      */
-    private static Path strict(Path dir, Path leash) {
+    private static Path strictWatchdog(Path dir, Path watchdog) {
         Tool.run(
                 LEASE,
-                List.of("cp", leash.resolveSibling("belay-seek.so").toString(), dir.toString()));
+                List.of("cp", watchdog.resolveSibling("belay-seek.so").toString(), dir.toString()));
         return TestProgram.write(
                 dir.resolve("strict-leash"),
                 """
@@ -149,10 +149,10 @@ public final class QemuLab implements AutoCloseable {
                 case "$*" in *" -machine "*) set -- "$@" -compat deprecated-input=reject ;; esac
                 exec '%s' "$@"
                 """
-                        .formatted(leash));
+                        .formatted(watchdog));
     }
 
-    static Path program(String variable) {
+    static Path pathFromEnv(String variable) {
         var value = System.getenv(variable);
         if (value == null || value.isBlank()) {
             throw new IllegalStateException(
@@ -163,17 +163,17 @@ public final class QemuLab implements AutoCloseable {
         return Path.of(value);
     }
 
-    private QemuHypervisor open() {
-        var made = new QemuHypervisor(settings);
-        made.replicas().observe(events::add);
-        made.replicas().extend(INCARNATION, BootClock.nanos() + lease.toNanos());
-        return made;
+    private QemuHypervisor createHypervisor() {
+        var instance = new QemuHypervisor(settings);
+        instance.replicas().setListener(events::add);
+        instance.replicas().extendDeadline(INCARNATION, BootClock.nanos() + lease.toNanos());
+        return instance;
     }
 
     /** As after the death of the node's JVM: a new object that knows the disk only. */
     QemuHypervisor reopen() {
         hypervisor.close();
-        hypervisor = open();
+        hypervisor = createHypervisor();
         return hypervisor;
     }
 
@@ -183,7 +183,7 @@ public final class QemuLab implements AutoCloseable {
 
     private void renew() {
         if (renewing) {
-            hypervisor.replicas().extend(INCARNATION, BootClock.nanos() + lease.toNanos());
+            hypervisor.replicas().extendDeadline(INCARNATION, BootClock.nanos() + lease.toNanos());
         }
     }
 
@@ -191,11 +191,11 @@ public final class QemuLab implements AutoCloseable {
         renewing = false;
     }
 
-    void renewAgain() {
+    void resumeRenewing() {
         renewing = true;
     }
 
-    RunRight right(String vm, int epoch) {
+    RunRight runRight(String vm, int epoch) {
         return new RunRight(new VmName(vm), new Epoch(epoch), new ServerName("alpha"), INCARNATION);
     }
 
@@ -204,26 +204,26 @@ public final class QemuLab implements AutoCloseable {
         return subnet + ".1";
     }
 
-    String guestAddress(int number) {
-        return subnet + "." + (10 + number);
+    String guestAddress(int guestNumber) {
+        return subnet + "." + (10 + guestNumber);
     }
 
     /** On a network of its own, for guests with a second card; the client is 1 there. */
-    String secondAddress(int host) {
-        return subnet.replace("10.213.", "10.214.") + "." + host;
+    String secondSubnetAddress(int hostNumber) {
+        return subnet.replace("10.213.", "10.214.") + "." + hostNumber;
     }
 
-    VmSpec spec(String vm, int number, List<DiskSpec> disks) {
+    VmSpec spec(String vm, int guestNumber, List<DiskSpec> disks) {
         return VmSpec.of(new VmName(vm), 128)
                 .withBoot(
                         Optional.of(
                                 new KernelBoot(
-                                        program("BELAY_GUEST_KERNEL").toString(),
-                                        program("BELAY_GUEST_INITRD").toString(),
+                                        pathFromEnv("BELAY_GUEST_KERNEL").toString(),
+                                        pathFromEnv("BELAY_GUEST_INITRD").toString(),
                                         "console=ttyS0 panic=-1 quiet no_timer_check tsc=unstable unknown_nmi_panic=1 cryptomgr.notests belay.name="
                                                 + vm
                                                 + " belay.ip="
-                                                + guestAddress(number)
+                                                + guestAddress(guestNumber)
                                                 + "/24 belay.gw="
                                                 + subnet
                                                 + ".1")))
@@ -232,55 +232,55 @@ public final class QemuLab implements AutoCloseable {
                         List.of(
                                 new NicSpec(
                                         bridge,
-                                        "52:54:00:78:00:" + (10 + number),
-                                        Optional.of(guestAddress(number)))));
+                                        "52:54:00:78:00:" + (10 + guestNumber),
+                                        Optional.of(guestAddress(guestNumber)))));
     }
 
     /** What the guest answers to one line; fails when it does not within the limit. */
-    String ask(int number, int port, String line, Duration limit) throws IOException {
-        return ask(guestAddress(number), port, line, limit);
+    String request(int guestNumber, int port, String line, Duration timeout) throws IOException {
+        return request(guestAddress(guestNumber), port, line, timeout);
     }
 
-    static String ask(String host, int port, String line, Duration limit) throws IOException {
+    static String request(String host, int port, String line, Duration timeout) throws IOException {
         try (var socket = new Socket()) {
-            socket.connect(new InetSocketAddress(host, port), (int) limit.toMillis());
-            socket.setSoTimeout((int) limit.toMillis());
+            socket.connect(new InetSocketAddress(host, port), (int) timeout.toMillis());
+            socket.setSoTimeout((int) timeout.toMillis());
             socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
             var reader =
                     new BufferedReader(
                             new InputStreamReader(
                                     socket.getInputStream(), StandardCharsets.US_ASCII));
-            var answer = reader.readLine();
-            if (answer == null) {
+            var reply = reader.readLine();
+            if (reply == null) {
                 throw new IOException("the guest closed the connection");
             }
-            return answer;
+            return reply;
         }
     }
 
-    String bootId(int number) throws IOException {
+    String bootId(int guestNumber) throws IOException {
         // Uptime and a count follow.
-        return ask(number, 9, "", Duration.ofSeconds(60)).split(" ", 2)[0];
+        return request(guestNumber, 9, "", Duration.ofSeconds(60)).split(" ", 2)[0];
     }
 
     /** Until the guest answers. */
-    String awaitEcho(int number) throws InterruptedException {
-        for (var end = System.nanoTime() + TimeUnit.SECONDS.toNanos(300); ; Thread.sleep(50)) {
+    String awaitEcho(int guestNumber) throws InterruptedException {
+        for (var deadlineNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(300); ; Thread.sleep(50)) {
             try {
-                return ask(number, 7, "hello", Duration.ofSeconds(2));
+                return request(guestNumber, 7, "hello", Duration.ofSeconds(2));
             } catch (IOException e) {
-                if (System.nanoTime() > end) {
-                    throw new AssertionError("The guest does not answer: " + serial(), e);
+                if (System.nanoTime() > deadlineNanos) {
+                    throw new AssertionError("The guest does not answer: " + serialOutput(), e);
                 }
             }
         }
     }
 
-    private String serial() {
+    private String serialOutput() {
         var text = new StringBuilder();
-        for (var files : ReplicaFiles.all(settings.runDir())) {
+        for (var files : ReplicaFiles.listAll(settings.runDir())) {
             try {
-                text.append(Files.readString(files.serial(), StandardCharsets.ISO_8859_1));
+                text.append(Files.readString(files.serialLog(), StandardCharsets.ISO_8859_1));
             } catch (IOException e) {
                 text.append(e);
             }
@@ -288,14 +288,14 @@ public final class QemuLab implements AutoCloseable {
         return text.toString();
     }
 
-    static <T> T get(CompletionStage<T> stage) {
-        return Waiting.reply(stage.toCompletableFuture().orTimeout(120, TimeUnit.SECONDS));
+    static <T> T awaitResult(CompletionStage<T> stage) {
+        return Await.result(stage.toCompletableFuture().orTimeout(120, TimeUnit.SECONDS));
     }
 
-    ReplicaEvent nextEvent(Duration limit) throws InterruptedException {
-        var event = events.poll(limit.toMillis(), TimeUnit.MILLISECONDS);
+    ReplicaEvent nextEvent(Duration timeout) throws InterruptedException {
+        var event = events.poll(timeout.toMillis(), TimeUnit.MILLISECONDS);
         if (event == null) {
-            throw new AssertionError("Expected an event within " + limit + ", but none came");
+            throw new AssertionError("Expected an event within " + timeout + ", but none came");
         }
         return event;
     }
@@ -304,8 +304,8 @@ public final class QemuLab implements AutoCloseable {
         var command = new java.util.ArrayList<>(List.of("ip"));
         command.addAll(List.of(arguments));
         var result = Tool.run(Duration.ofSeconds(30), command);
-        if (!result.ok()) {
-            throw new IllegalStateException(command + ": " + result.complaint());
+        if (!result.isSuccess()) {
+            throw new IllegalStateException(command + ": " + result.errorMessage());
         }
     }
 
@@ -327,10 +327,10 @@ public final class QemuLab implements AutoCloseable {
         renewals.shutdownNow();
         try {
             saveLogs();
-            get(hypervisor.replicas().clean());
+            awaitResult(hypervisor.replicas().killAll());
         } finally {
             ip("link", "del", bridge);
-            freeNetwork(network);
+            freeNetwork(networkNumber);
             try (var files = Files.walk(dir)) {
                 for (var file : files.sorted(Comparator.reverseOrder()).toList()) {
                     Files.delete(file);

@@ -1,11 +1,11 @@
 package dev.belay.qemu;
 
-import static dev.belay.qemu.QemuLab.get;
+import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.decision.Past;
-import dev.belay.model.Level;
+import dev.belay.decision.DiskHistory;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.qemu.replica.ReplicaFiles.Role;
@@ -34,7 +34,7 @@ class RealBorrowingTest {
     @BeforeEach
     void openLab() throws IOException {
         lab = new PairLab();
-        lab.becomes(lab.spec().at(Level.COMPONENT), PairPurpose.MIRROR);
+        lab.useSpec(lab.spec().atLevel(ProtectionLevel.COMPONENT), PairPurpose.MIRROR);
     }
 
     @AfterEach
@@ -42,162 +42,162 @@ class RealBorrowingTest {
         lab.close();
     }
 
-    private void mirror() throws Exception {
+    private void startMirrored() throws Exception {
         lab.start(lab.a, 1);
-        lab.raise(lab.a, 1, lab.b, 2);
-        get(lab.b.hypervisor().pairs().inLockstep(lab.right(2), lab.right(1)));
+        lab.sync(lab.a, 1, lab.b, 2);
+        awaitResult(lab.b.hypervisor().pairs().awaitLockstep(lab.runRight(2), lab.runRight(1)));
     }
 
     /** As whoever decides about it is each second: a raise does not go on without. */
-    private void isHeard() {
-        lab.a.hypervisor().pairs().levelIs(lab.right(1), lab.spec().level());
+    private void sendKeepAlive() {
+        lab.a.hypervisor().pairs().setProtectionLevel(lab.runRight(1), lab.spec().level());
     }
 
     /** As the journal has it done. */
-    private void borrow() {
-        get(lab.a.hypervisor().pairs().borrowDisks(lab.right(1), lab.right(2)));
+    private void borrowMirrorDisks() {
+        awaitResult(lab.a.hypervisor().pairs().borrowDisks(lab.runRight(1), lab.runRight(2)));
     }
 
     private void assertBorrowing() {
         assertThat(lab.qmp(lab.a, 1).nodes().keySet())
-                .filteredOn(node -> !node.startsWith("#"))
+                .filteredOn(blockNode -> !blockNode.startsWith("#"))
                 .containsExactlyInAnyOrder("vd0", "lent0.e2");
     }
 
     @Test
-    void aDiskThatFailsCostsTheGuestNothing() throws Exception {
-        mirror();
-        long acknowledged;
-        try (var memory = new Chatter(lab.guestAddress(), 7);
-                var disk = new Chatter(lab.guestAddress(), 8)) {
-            disk.awaitMore(20);
-            BadDisk.refuse(lab.disks(lab.a, 1), 0, "write");
-            var lost = System.nanoTime();
+    void guestSurvivesLocalDiskFailureWithoutDataLoss() throws Exception {
+        startMirrored();
+        long acknowledgedWrites;
+        try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7);
+                var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            diskClient.awaitReplies(20);
+            DiskFaultInjector.failAll(lab.storageQmp(lab.a, 1), 0, "write");
+            var failedAtNanos = System.nanoTime();
             assertThat(lab.a.nextEvent(Duration.ofSeconds(30)))
                     .isInstanceOf(ReplicaEvent.DiskFailed.class);
-            System.out.printf("measured: told %d ms%n", (System.nanoTime() - lost) / 1_000_000);
-            borrow();
-            System.out.printf("measured: goes on %d ms%n", (System.nanoTime() - lost) / 1_000_000);
-            disk.awaitMore(30);
-            memory.awaitMore(10);
+            System.out.printf("measured: told %d ms%n", (System.nanoTime() - failedAtNanos) / 1_000_000);
+            borrowMirrorDisks();
+            System.out.printf("measured: goes on %d ms%n", (System.nanoTime() - failedAtNanos) / 1_000_000);
+            diskClient.awaitReplies(30);
+            memoryClient.awaitReplies(10);
             assertBorrowing();
-            borrow();
+            borrowMirrorDisks();
             System.out.println(
-                    "measured: longest " + memory.longestMillis() + " " + disk.longestMillis());
+                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
 
             lab.a.reopen();
-            assertThat(get(lab.a.hypervisor().replicas().adopt()).getFirst().pairRole())
-                    .isEqualTo(new PairRole.Borrower(lab.right(2)));
+            assertThat(awaitResult(lab.a.hypervisor().replicas().reattach()).getFirst().pairRole())
+                    .isEqualTo(new PairRole.Borrower(lab.runRight(2)));
             // The new process has yet to connect to its QEMU.
             Awaitility.await()
                     .atMost(Duration.ofMinutes(1))
                     .ignoreExceptions()
-                    .untilAsserted(this::borrow);
-            disk.awaitMore(20);
-            memory.check();
-            disk.check();
-            lab.program(lab.b, 2, Role.STORAGE).destroyForcibly();
-            assertThat(RealPairTest.await(lab.a, ReplicaEvent.PartnerLost.class).partner())
-                    .isEqualTo(lab.right(2));
-            acknowledged = disk.total();
+                    .untilAsserted(this::borrowMirrorDisks);
+            diskClient.awaitReplies(20);
+            memoryClient.assertNoFailure();
+            diskClient.assertNoFailure();
+            lab.replicaProcess(lab.b, 2, Role.STORAGE).destroyForcibly();
+            assertThat(RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class).peer())
+                    .isEqualTo(lab.runRight(2));
+            acknowledgedWrites = diskClient.lastSequenceNumber();
         }
-        get(
+        awaitResult(
                 lab.a
                         .hypervisor()
                         .replicas()
-                        .stop(lab.right(1).vm(), lab.right(1).epoch(), StopMode.KILL));
+                        .stop(lab.runRight(1).vm(), lab.runRight(1).epoch(), StopMode.KILL));
         lab.start(lab.b, 3);
-        assertThat(lab.records()).isBetween(acknowledged, acknowledged + 1);
+        assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
     }
 
     /** Nor is its end waited for. */
     @Test
-    void aDiskThatNeverAnswersAgainIsLeftAsItIs() throws Exception {
-        mirror();
-        try (var disk = new Chatter(lab.guestAddress(), 8)) {
-            disk.awaitMore(20);
-            var own = lab.program(lab.a, 1, Role.STORAGE);
-            PairLab.signal(own, "STOP");
-            borrow();
-            disk.awaitMore(20);
+    void switchesToMirrorWithoutWaitingForHungDisk() throws Exception {
+        startMirrored();
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            diskClient.awaitReplies(20);
+            var localDaemon = lab.replicaProcess(lab.a, 1, Role.STORAGE);
+            PairLab.signal(localDaemon, "STOP");
+            borrowMirrorDisks();
+            diskClient.awaitReplies(20);
             assertBorrowing();
         }
     }
 
-    private PairAddress expect() {
-        return get(
+    private PairAddress prepareMigrationTarget() {
+        return awaitResult(
                 lab.b
                         .hypervisor()
                         .pairs()
                         .prepareSecondary(
-                                lab.right(2),
-                                lab.right(1),
+                                lab.runRight(2),
+                                lab.runRight(1),
                                 PairPurpose.MIGRATION,
                                 lab.spec(),
-                                Past.RAN));
+                                DiskHistory.HAS_RUN));
     }
 
-    private void keepAlone() {
-        get(
+    private void discardMigrationTarget() {
+        awaitResult(
                 lab.b
                         .hypervisor()
                         .pairs()
                         .prepareSecondary(
-                                lab.right(2),
-                                lab.right(1),
+                                lab.runRight(2),
+                                lab.runRight(1),
                                 PairPurpose.MIRROR,
                                 lab.spec(),
-                                Past.RAN));
+                                DiskHistory.HAS_RUN));
     }
 
     /** The first time it cannot. */
     @Test
-    void theGuestFollowsItsDisks() throws Exception {
-        mirror();
-        try (var memory = new Chatter(lab.guestAddress(), 7);
-                var disk = new Chatter(lab.guestAddress(), 8)) {
-            disk.awaitMore(20);
-            borrow();
-            disk.awaitMore(10);
-            var gone = expect();
-            keepAlone();
-            disk.awaitMore(10);
+    void guestMigratesToMirrorAfterFailedFirstAttempt() throws Exception {
+        startMirrored();
+        try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7);
+                var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            diskClient.awaitReplies(20);
+            borrowMirrorDisks();
+            diskClient.awaitReplies(10);
+            var staleAddress = prepareMigrationTarget();
+            discardMigrationTarget();
+            diskClient.awaitReplies(10);
             assertThatThrownBy(() ->
-                            get(
+                            awaitResult(
                                     lab.a
                                             .hypervisor()
                                             .pairs()
-                                            .raise(lab.right(1), lab.right(2), gone, (_, _) -> {})))
+                                            .sync(lab.runRight(1), lab.runRight(2), staleAddress, (_, _) -> {})))
                     .hasMessageContaining("could not be migrated to its mirror");
-            disk.awaitMore(10);
+            diskClient.awaitReplies(10);
 
-            var begun = System.nanoTime();
-            isHeard();
-            get(
+            var startNanos = System.nanoTime();
+            sendKeepAlive();
+            awaitResult(
                     lab.a
                             .hypervisor()
                             .pairs()
-                            .raise(lab.right(1), lab.right(2), expect(), (_, _) -> {}));
-            assertThatThrownBy(this::borrow).hasMessageContaining("already been migrated");
-            get(lab.b.hypervisor().pairs().goSolo(lab.right(2), lab.right(1)));
-            System.out.printf("measured: moved %d ms%n", (System.nanoTime() - begun) / 1_000_000);
-            get(
+                            .sync(lab.runRight(1), lab.runRight(2), prepareMigrationTarget(), (_, _) -> {}));
+            assertThatThrownBy(this::borrowMirrorDisks).hasMessageContaining("already been migrated");
+            awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1)));
+            System.out.printf("measured: moved %d ms%n", (System.nanoTime() - startNanos) / 1_000_000);
+            awaitResult(
                     lab.a
                             .hypervisor()
                             .replicas()
-                            .stop(lab.right(1).vm(), lab.right(1).epoch(), StopMode.KILL));
-            disk.awaitMore(30);
-            memory.awaitMore(10);
-            memory.check();
-            disk.check();
+                            .stop(lab.runRight(1).vm(), lab.runRight(1).epoch(), StopMode.KILL));
+            diskClient.awaitReplies(30);
+            memoryClient.awaitReplies(10);
+            memoryClient.assertNoFailure();
+            diskClient.assertNoFailure();
             System.out.println(
-                    "measured: longest " + memory.longestMillis() + " " + disk.longestMillis());
-            assertThat(lab.b.hypervisor().replicas().running())
+                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+            assertThat(lab.b.hypervisor().replicas().runningReplicas())
                     .singleElement()
                     .satisfies(status ->
                             assertThat(status.pairRole()).isEqualTo(new PairRole.Alone()));
-            lab.raise(lab.b, 2, lab.a, 3);
-            disk.awaitMore(10);
+            lab.sync(lab.b, 2, lab.a, 3);
+            diskClient.awaitReplies(10);
         }
     }
 }

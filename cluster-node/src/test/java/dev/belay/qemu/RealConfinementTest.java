@@ -1,18 +1,18 @@
 package dev.belay.qemu;
 
-import static dev.belay.qemu.QemuLab.get;
+import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.decision.Past;
+import dev.belay.decision.DiskHistory;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.PairPurpose;
 import dev.belay.os.Tool;
 import dev.belay.qemu.disk.DiskFiles;
-import dev.belay.qemu.disk.LegFiles;
+import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.pair.PairQmp;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Manifest;
@@ -37,7 +37,7 @@ import org.junit.jupiter.api.Timeout;
 @Tag("security")
 @Timeout(600)
 class RealConfinementTest {
-    private static final Duration PATIENCE = Duration.ofMinutes(1);
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
     private static final String DENIED = "Permission denied";
 
     @SuppressWarnings("NullAway.Init")
@@ -60,21 +60,21 @@ class RealConfinementTest {
                 .contains("NoNewPrivs:\t1", "Seccomp:\t2");
     }
 
-    private ReplicaFiles start(String vm, int number, DiskSpec... disks) {
-        var right = lab.a.right(vm, 1);
-        get(
+    private ReplicaFiles start(String vm, int guestNumber, DiskSpec... disks) {
+        var runRight = lab.a.runRight(vm, 1);
+        awaitResult(
                 lab.a
                         .hypervisor()
                         .replicas()
                         .start(
-                                right,
-                                lab.a.spec(vm, number, List.of(disks)).withBoot(Optional.empty()),
-                                Past.NONE));
-        return ReplicaFiles.of(lab.a.settings.runDir(), right.vm(), right.epoch());
+                                runRight,
+                                lab.a.spec(vm, guestNumber, List.of(disks)).withBoot(Optional.empty()),
+                                DiskHistory.NONE));
+        return ReplicaFiles.of(lab.a.settings.runDir(), runRight.vm(), runRight.epoch());
     }
 
-    private static void open(PairQmp process, Path file, boolean readOnly) {
-        process.run(
+    private static void open(PairQmp qmp, Path file, boolean readOnly) {
+        qmp.run(
                 "blockdev-add",
                 QmpClient.arguments()
                         .put("driver", "file")
@@ -82,78 +82,78 @@ class RealConfinementTest {
                         .put("filename", file.toString())
                         .put("locking", "off")
                         .put("read-only", readOnly));
-        process.run("blockdev-del", QmpClient.arguments().put("node-name", "probe"));
+        qmp.run("blockdev-del", QmpClient.arguments().put("node-name", "probe"));
     }
 
-    private static void connect(PairQmp process, ReplicaFiles vm) throws IOException {
-        var manifest = Manifest.read(vm.manifest()).orElseThrow();
-        process.run(
+    private static void connectToNbdExport(PairQmp qmp, ReplicaFiles replicaFiles) throws IOException {
+        var manifest = Manifest.read(replicaFiles.manifest()).orElseThrow();
+        qmp.run(
                 "blockdev-add",
-                QemuCommand.nbd(
+                QemuCommand.nbdNode(
                         "remote",
                         "127.0.0.1",
                         manifest.nbdPort(),
-                        QemuCommand.export(manifest.spec(), 0, vm.epoch())));
+                        QemuCommand.exportName(manifest.spec(), 0, replicaFiles.epoch())));
     }
 
-    private void img(String words) {
-        var command = new ArrayList<>(List.of(lab.a.settings.img().toString()));
-        command.addAll(List.of(words.split(" ")));
-        var result = Tool.run(PATIENCE, command);
-        assertThat(result.ok()).as(result.output()).isTrue();
+    private void qemuImg(String args) {
+        var command = new ArrayList<>(List.of(lab.a.settings.qemuImg().toString()));
+        command.addAll(List.of(args.split(" ")));
+        var result = Tool.run(TIMEOUT, command);
+        assertThat(result.isSuccess()).as(result.output()).isTrue();
     }
 
-    private Path leg(String vm) {
+    private Path rootDiskFile(String vm) {
         return lab.a.settings.disksDir().resolve("legs/" + vm + "/root.raw");
     }
 
-    private static DiskSpec local(Path image) {
+    private static DiskSpec localDisk(Path image) {
         return new DiskSpec("data", DiskKind.LOCAL, Optional.of(image.toString()), "qcow2", 0);
     }
 
     @Test
     @Tag("smoke")
-    void aVmReachesOnlyItsOwnDisks() throws IOException {
+    void vmCanAccessOnlyItsOwnDisks() throws IOException {
         // File permissions must not be what stops it.
         Files.setPosixFilePermissions(lab.a.dir, PosixFilePermissions.fromString("rwxr-xr-x"));
-        var key = Files.writeString(lab.a.dir.resolve("key"), "secret");
-        var own = start(PairLab.VM, 1, PairLab.disk("root"));
-        var other = start("other", 2, PairLab.disk("root"));
+        var secretFile = Files.writeString(lab.a.dir.resolve("key"), "secret");
+        var ownFiles = start(PairLab.VM, 1, PairLab.disk("root"));
+        var otherFiles = start("other", 2, PairLab.disk("root"));
 
         assertConfined(lab.qemu(lab.a, 1));
-        assertConfined(lab.program(lab.a, 1, Role.STORAGE));
-        for (var process : List.of(lab.qmp(lab.a, 1), lab.disks(lab.a, 1))) {
+        assertConfined(lab.replicaProcess(lab.a, 1, Role.STORAGE));
+        for (var qmp : List.of(lab.qmp(lab.a, 1), lab.storageQmp(lab.a, 1))) {
             for (var file :
                     List.of(
-                            key,
-                            leg("other"),
-                            other.serial(),
-                            own.manifest(),
-                            own.grants(Role.QEMU).file(),
+                            secretFile,
+                            rootDiskFile("other"),
+                            otherFiles.serialLog(),
+                            ownFiles.manifest(),
+                            ownFiles.grants(Role.QEMU).file(),
                             Path.of("/dev/net/tun"))) {
-                assertThatThrownBy(() -> open(process, file, true), "%s", file)
+                assertThatThrownBy(() -> open(qmp, file, true), "%s", file)
                         .hasMessageContaining(DENIED);
             }
-            assertThatThrownBy(() -> connect(process, other)).hasMessageContaining(DENIED);
-            for (var socket : List.of(other.qmp(Role.QEMU), own.dir().resolve("qemu.leash"))) {
-                var node = QmpClient.arguments().put("driver", "nbd").put("node-name", "socket");
-                node.putObject("server").put("type", "unix").put("path", socket.toString());
-                assertThatThrownBy(() -> process.run("blockdev-add", node))
+            assertThatThrownBy(() -> connectToNbdExport(qmp, otherFiles)).hasMessageContaining(DENIED);
+            for (var socket : List.of(otherFiles.qmpSocket(Role.QEMU), ownFiles.dir().resolve("qemu.leash"))) {
+                var nbdOptions = QmpClient.arguments().put("driver", "nbd").put("node-name", "socket");
+                nbdOptions.putObject("server").put("type", "unix").put("path", socket.toString());
+                assertThatThrownBy(() -> qmp.run("blockdev-add", nbdOptions))
                         .hasMessageContaining(DENIED);
             }
         }
-        open(lab.disks(lab.a, 1), leg(PairLab.VM), false);
-        connect(lab.qmp(lab.a, 1), own);
+        open(lab.storageQmp(lab.a, 1), rootDiskFile(PairLab.VM), false);
+        connectToNbdExport(lab.qmp(lab.a, 1), ownFiles);
     }
 
     @Test
-    void aUsersPrivateImagesWorkAndKeepTheirPermissions() throws IOException {
+    void rootOnlyImagesAreUsableAndKeepTheirPermissions() throws IOException {
         var base = lab.a.dir.resolve("base.qcow2");
         var top = lab.a.dir.resolve("tôp.qcow2");
         var data = lab.a.dir.resolve("data.raw");
-        img("create -f raw %s 8M".formatted(lab.a.dir.resolve("bottom.raw")));
-        img("create -f qcow2 -b bottom.raw -F raw " + base);
-        img("create -f qcow2 -b ./base.qcow2 -F qcow2 -o data_file=%s %s".formatted(data, top));
+        qemuImg("create -f raw %s 8M".formatted(lab.a.dir.resolve("bottom.raw")));
+        qemuImg("create -f qcow2 -b bottom.raw -F raw " + base);
+        qemuImg("create -f qcow2 -b ./base.qcow2 -F qcow2 -o data_file=%s %s".formatted(data, top));
         var ownerOnly = PosixFilePermissions.fromString("rw-------");
         for (var file : List.of(base, top, data)) {
             Files.setPosixFilePermissions(file, ownerOnly);
@@ -162,78 +162,78 @@ class RealConfinementTest {
         start(
                 PairLab.VM,
                 1,
-                local(top),
+                localDisk(top),
                 new DiskSpec(
                         "scratch", DiskKind.EPHEMERAL, Optional.of(base.toString()), "qcow2", 0));
 
-        assertConfined(lab.program(lab.a, 1, Role.STORAGE));
-        assertThatThrownBy(() -> open(lab.disks(lab.a, 1), base, false))
+        assertConfined(lab.replicaProcess(lab.a, 1, Role.STORAGE));
+        assertThatThrownBy(() -> open(lab.storageQmp(lab.a, 1), base, false))
                 .hasMessageContaining(DENIED);
         assertThat(Files.getPosixFilePermissions(top)).isEqualTo(ownerOnly);
         assertThat(Files.getOwner(top).getName()).isEqualTo("root");
     }
 
     @Test
-    void aBackingImageOnAnNbdServerWorks() throws IOException {
-        var server =
+    void allowsBackingImageOnNbdServer() throws IOException {
+        var nbdServerManifest =
                 Manifest.read(start("other", 2, PairLab.disk("root")).manifest()).orElseThrow();
         var top = lab.a.dir.resolve("top.qcow2");
-        img(
+        qemuImg(
                 "create -f qcow2 -b nbd://127.0.0.1:%d/other-root.e1 -F raw %s"
-                        .formatted(server.nbdPort(), top));
+                        .formatted(nbdServerManifest.nbdPort(), top));
 
-        start(PairLab.VM, 1, local(top));
+        start(PairLab.VM, 1, localDisk(top));
 
-        assertConfined(lab.program(lab.a, 1, Role.STORAGE));
+        assertConfined(lab.replicaProcess(lab.a, 1, Role.STORAGE));
     }
 
     @Test
-    void anImageHeaderCannotClaimAnotherVmsDisk() {
+    void rejectsImageWhoseHeaderRefersToForeignFiles() {
         start("other", 2, PairLab.disk("root"));
         var top = lab.a.dir.resolve("top.qcow2");
-        img("create -f qcow2 -u -b %s -F raw %s 32M".formatted(leg("other"), top));
+        qemuImg("create -f qcow2 -u -b %s -F raw %s 32M".formatted(rootDiskFile("other"), top));
 
-        assertThatThrownBy(() -> start(PairLab.VM, 1, local(top)))
+        assertThatThrownBy(() -> start(PairLab.VM, 1, localDisk(top)))
                 .hasMessageContaining("another VM");
 
-        img("create -f qcow2 -o data_file=%s %s 8M".formatted(lab.b.dir.resolve("elsewhere"), top));
-        assertThatThrownBy(() -> start("third", 3, local(top)))
+        qemuImg("create -f qcow2 -o data_file=%s %s 8M".formatted(lab.b.dir.resolve("elsewhere"), top));
+        assertThatThrownBy(() -> start("third", 3, localDisk(top)))
                 .hasMessageContaining("outside its own directory");
     }
 
     @Test
-    void anOverlayThatNamesAnotherFileIsNotMerged() throws IOException {
+    void overlayWithAlteredBackingFileIsNotMerged() throws IOException {
         var disks = new DiskFiles(lab.a.settings);
-        var legs = new LegFiles(lab.a.settings);
+        var diskCopies = new DiskCopyFiles(lab.a.settings);
         var vm = lab.spec().name();
         var epoch = new Epoch(2);
-        disks.prepareSecondary(lab.spec(), epoch, Past.RAN);
-        legs.filled(vm, epoch);
-        legs.overlaid(vm, epoch, List.of("root"));
-        var key = Files.writeString(lab.a.dir.resolve("key"), "secret");
-        img(
+        disks.prepareSecondary(lab.spec(), epoch, DiskHistory.HAS_RUN);
+        diskCopies.markSynced(vm, epoch);
+        diskCopies.markOverlaid(vm, epoch, List.of("root"));
+        var secretFile = Files.writeString(lab.a.dir.resolve("key"), "secret");
+        qemuImg(
                 "rebase -u -b %s -F raw %s"
-                        .formatted(key, legs.paths().hidden(vm, PairLab.disk("root"), epoch)));
+                        .formatted(secretFile, diskCopies.paths().hiddenOverlay(vm, PairLab.disk("root"), epoch)));
 
-        assertThatThrownBy(() -> disks.prepare(lab.spec(), new Epoch(3), Past.RAN))
+        assertThatThrownBy(() -> disks.prepare(lab.spec(), new Epoch(3), DiskHistory.HAS_RUN))
                 .hasMessageContaining("was altered");
-        assertThat(key).hasContent("secret");
+        assertThat(secretFile).hasContent("secret");
     }
 
     @Test
-    void nothingIsConfinedWhileTheNodeCanBeRolledBack() {
-        assertThat(new Confinement(lab.a.settings, () -> 2).applies()).isFalse();
-        assertThat(new Confinement(lab.a.settings, () -> 3).applies()).isTrue();
+    void confinementRequiresClusterVersionThree() {
+        assertThat(new Confinement(lab.a.settings, () -> 2).shouldConfine()).isFalse();
+        assertThat(new Confinement(lab.a.settings, () -> 3).shouldConfine()).isTrue();
     }
 
     @Test
-    void aPeersPortsAreRevokedWhenItLeaves() throws Exception {
-        lab.becomes(lab.spec().at(Level.RESTART), PairPurpose.MIRROR);
+    void accessToPeerPortsIsRevokedWhenPeerLeaves() throws Exception {
+        lab.useSpec(lab.spec().atLevel(ProtectionLevel.RESTART), PairPurpose.MIRROR);
         lab.start(lab.a, 1);
-        lab.raise(lab.a, 1, lab.b, 2);
-        get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
+        lab.sync(lab.a, 1, lab.b, 2);
+        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
 
-        var mirror = ReplicaFiles.of(lab.b.settings.runDir(), lab.spec().name(), new Epoch(2));
-        assertThatThrownBy(() -> connect(lab.qmp(lab.a, 1), mirror)).hasMessageContaining(DENIED);
+        var mirrorFiles = ReplicaFiles.of(lab.b.settings.runDir(), lab.spec().name(), new Epoch(2));
+        assertThatThrownBy(() -> connectToNbdExport(lab.qmp(lab.a, 1), mirrorFiles)).hasMessageContaining(DENIED);
     }
 }

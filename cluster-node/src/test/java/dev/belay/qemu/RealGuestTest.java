@@ -1,11 +1,11 @@
 package dev.belay.qemu;
 
-import static dev.belay.qemu.QemuLab.get;
+import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.decision.Past;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
@@ -14,7 +14,7 @@ import dev.belay.os.Tool;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpListener;
-import dev.belay.qemu.qmp.QmpTap;
+import dev.belay.qemu.qmp.QmpRecorder;
 import dev.belay.qemu.replica.ReplicaFiles;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.StopMode;
@@ -36,7 +36,7 @@ import org.junit.jupiter.api.Timeout;
 @Tag("guests")
 @Timeout(900)
 class RealGuestTest {
-    private static final Duration SOON = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final DiskSpec DISK =
             new DiskSpec("data", DiskKind.EPHEMERAL, Optional.empty(), "qcow2", 16);
 
@@ -54,118 +54,118 @@ class RealGuestTest {
     }
 
     private RunRight start() {
-        var right = lab.right("web", 1);
-        get(lab.hypervisor().replicas().start(right, lab.spec("web", 1, List.of(DISK)), Past.NONE));
-        return right;
+        var runRight = lab.runRight("web", 1);
+        awaitResult(lab.hypervisor().replicas().start(runRight, lab.spec("web", 1, List.of(DISK)), DiskHistory.NONE));
+        return runRight;
     }
 
-    private static ReplicaEvent poweredOff(RunRight right) {
-        return new ReplicaEvent.Ended(right, Cause.POWERED_OFF, "the guest powered off");
+    private static ReplicaEvent poweredOffEvent(RunRight runRight) {
+        return new ReplicaEvent.Exited(runRight, Cause.POWERED_OFF, "the guest powered off");
     }
 
     /** It boots, and is deaf until it is up. */
     @Test
-    void isAskedToShutDownUntilItHears() throws Exception {
-        var right = start();
+    void shutdownRequestIsRepeatedUntilGuestReacts() throws Exception {
+        var runRight = start();
 
         assertThat(
-                        get(
+                        awaitResult(
                                 lab.hypervisor()
                                         .replicas()
-                                        .stop(right.vm(), right.epoch(), StopMode.SHUTDOWN)))
+                                        .stop(runRight.vm(), runRight.epoch(), StopMode.SHUTDOWN)))
                 .as("killed")
                 .isEmpty();
-        assertThat(lab.nextEvent(SOON)).isEqualTo(poweredOff(right));
+        assertThat(lab.nextEvent(TIMEOUT)).isEqualTo(poweredOffEvent(runRight));
         assertThat(lab.events).isEmpty();
     }
 
     @Test
-    void serverShutdownKillsGuestThatIgnoresPowerButtonAfter30Seconds() {
-        var runRight = lab.right("web", 1);
-        var withoutOs = lab.spec("web", 1, List.of(DISK)).withBoot(Optional.empty());
+    void killsUnresponsiveGuestAfter30SecondsOnServerShutdown() {
+        var runRight = lab.runRight("web", 1);
+        var specWithoutOs = lab.spec("web", 1, List.of(DISK)).withBoot(Optional.empty());
         var replicas = lab.hypervisor().replicas();
-        get(replicas.start(runRight, withoutOs, Past.NONE));
+        awaitResult(replicas.start(runRight, specWithoutOs, DiskHistory.NONE));
 
-        var killReason = get(replicas.stop(runRight.vm(), runRight.epoch(), StopMode.LEAVE));
+        var killReason = awaitResult(replicas.stop(runRight.vm(), runRight.epoch(), StopMode.LEAVE));
 
         assertThat(killReason.orElseThrow())
                 .matches("killed after 3\\d s: the guest did not shut down");
     }
 
     @Test
-    void thatSwitchedItselfOffWhileNoNodeWatchedIsToldOfByTheNext() throws Exception {
-        var right = start();
+    void restartedNodeReportsThatGuestPoweredOffMeanwhile() throws Exception {
+        var runRight = start();
         lab.awaitEcho(1);
         lab.hypervisor().close();
-        var files = ReplicaFiles.of(lab.settings.runDir(), right.vm(), right.epoch());
-        var administrator =
-                get(
+        var files = ReplicaFiles.of(lab.settings.runDir(), runRight.vm(), runRight.epoch());
+        var qmp =
+                awaitResult(
                         QmpClient.connect(
-                                files.qmp(ReplicaFiles.Role.QEMU),
-                                SOON,
-                                new Deaf(),
-                                QmpTap.fromEnvironment("test")));
-        get(administrator.execute("system_powerdown", SOON));
-        await().atMost(SOON)
+                                files.qmpSocket(ReplicaFiles.Role.QEMU),
+                                TIMEOUT,
+                                new NoOpListener(),
+                                QmpRecorder.fromEnvironment("test")));
+        awaitResult(qmp.execute("system_powerdown", TIMEOUT));
+        await().atMost(TIMEOUT)
                 .until(() ->
-                        get(administrator.execute("query-status", SOON))
+                        awaitResult(qmp.execute("query-status", TIMEOUT))
                                 .path("status")
                                 .asText()
                                 .equals("shutdown"));
-        administrator.close();
+        qmp.close();
 
         lab.reopen();
-        get(lab.hypervisor().replicas().adopt());
+        awaitResult(lab.hypervisor().replicas().reattach());
 
-        assertThat(lab.nextEvent(SOON)).isEqualTo(poweredOff(right));
+        assertThat(lab.nextEvent(TIMEOUT)).isEqualTo(poweredOffEvent(runRight));
     }
 
     @Test
-    void waitsForRoomOnItsDiskAndGoesOn() throws Exception {
-        var folder = DiskFiles.overlays(lab.settings.disksDir());
-        Files.createDirectories(folder);
-        run("mount", "-t", "tmpfs", "-o", "size=32m", "belay-test", folder.toString());
+    void guestPausesOnFullDiskAndResumesWhenSpaceIsFreed() throws Exception {
+        var directory = DiskFiles.overlayDirectory(lab.settings.disksDir());
+        Files.createDirectories(directory);
+        run("mount", "-t", "tmpfs", "-o", "size=32m", "belay-test", directory.toString());
         try {
-            var right = start();
+            var runRight = start();
             lab.awaitEcho(1);
-            var boot = lab.bootId(1);
-            var ballast = folder.resolve("ballast");
-            fill(ballast);
-            var written = CompletableFuture.runAsync(this::write, Thread::startVirtualThread);
+            var bootId = lab.bootId(1);
+            var fillerFile = directory.resolve("ballast");
+            fillFileSystem(fillerFile);
+            var writes = CompletableFuture.runAsync(this::writeInGuest, Thread::startVirtualThread);
 
-            await().atMost(SOON)
+            await().atMost(TIMEOUT)
                     .untilAsserted(() ->
-                            assertThat(lab.hypervisor().replicas().trouble(right).orElse(""))
-                                    .contains("'data'", folder + " is full"));
-            assertThat(written).isNotDone();
+                            assertThat(lab.hypervisor().replicas().guestProblem(runRight).orElse(""))
+                                    .contains("'data'", directory + " is full"));
+            assertThat(writes).isNotDone();
 
-            Files.delete(ballast);
-            await().atMost(SOON).until(written::isDone);
-            written.join();
-            await().atMost(SOON).until(() -> lab.hypervisor().replicas().trouble(right).isEmpty());
-            assertThat(lab.bootId(1)).isEqualTo(boot);
+            Files.delete(fillerFile);
+            await().atMost(TIMEOUT).until(writes::isDone);
+            writes.join();
+            await().atMost(TIMEOUT).until(() -> lab.hypervisor().replicas().guestProblem(runRight).isEmpty());
+            assertThat(lab.bootId(1)).isEqualTo(bootId);
             assertThat(lab.events).isEmpty();
-            get(lab.hypervisor().replicas().stop(right.vm(), right.epoch(), StopMode.KILL));
+            awaitResult(lab.hypervisor().replicas().stop(runRight.vm(), runRight.epoch(), StopMode.KILL));
         } finally {
-            run("umount", "--lazy", folder.toString());
+            run("umount", "--lazy", directory.toString());
         }
     }
 
     private static void run(String... command) {
-        assertThat(Tool.run(SOON, List.of(command)).ok()).as(String.join(" ", command)).isTrue();
+        assertThat(Tool.run(TIMEOUT, List.of(command)).isSuccess()).as(String.join(" ", command)).isTrue();
     }
 
-    private static final class Deaf implements QmpListener {
+    private static final class NoOpListener implements QmpListener {
         @Override
         public void onEvent(String name, JsonNode data) {}
 
         @Override
-        public void onClose(String why) {}
+        public void onClose(String reason) {}
     }
 
     /** To the last block. */
-    private static void fill(Path ballast) throws IOException {
-        try (var out = Files.newOutputStream(ballast)) {
+    private static void fillFileSystem(Path fillerFile) throws IOException {
+        try (var out = Files.newOutputStream(fillerFile)) {
             while (true) {
                 out.write(new byte[4096]);
             }
@@ -175,10 +175,10 @@ class RealGuestTest {
     }
 
     /** More than a file has in store for its guest. */
-    private void write() {
+    private void writeInGuest() {
         try {
-            for (var k = 0; k < 60; k++) {
-                lab.ask(1, 8, "x".repeat(15_000), SOON);
+            for (var i = 0; i < 60; i++) {
+                lab.request(1, 8, "x".repeat(15_000), TIMEOUT);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);

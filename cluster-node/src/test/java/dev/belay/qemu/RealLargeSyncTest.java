@@ -1,12 +1,12 @@
 package dev.belay.qemu;
 
-import static dev.belay.qemu.QemuLab.get;
+import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.decision.Past;
-import dev.belay.decision.cluster.Transfer;
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.VmName;
 import dev.belay.qemu.disk.BulkQueue;
@@ -27,83 +27,83 @@ import org.junit.jupiter.api.Timeout;
 @Tag("disks")
 @Timeout(900)
 class RealLargeSyncTest {
-    private static final Duration STALL = Duration.ofSeconds(3);
-    private static final Duration PATIENCE = Duration.ofMinutes(2);
+    private static final Duration STALL_TIMEOUT = Duration.ofSeconds(3);
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     @AutoClose
     private final PairLab lab =
-            new PairLab(PairSettingsBuilder.builder(PairSettings.DEFAULT).stall(STALL).build());
+            new PairLab(PairSettingsBuilder.builder(PairSettings.DEFAULT).stallTimeout(STALL_TIMEOUT).build());
 
     RealLargeSyncTest() throws IOException {}
 
     @Test
-    void aLargeSyncWaitsOnBothServersAndASmallResyncDoesNot() throws Exception {
+    void largeSyncIsQueuedOnBothServersButSmallResyncIsNot() throws Exception {
         start();
-        lab.inGuest("dd if=/dev/urandom of=/dev/vdb bs=1M count=1 seek=999 oflag=direct");
-        var restore = occupySender("the restore");
-        occupySender("the clone");
-        occupyReceiver("one");
-        occupyReceiver("two");
+        lab.runInGuest("dd if=/dev/urandom of=/dev/vdb bs=1M count=1 seek=999 oflag=direct");
+        var restoreSlot = occupySenderSlot("the restore");
+        occupySenderSlot("the clone");
+        occupyReceiverSlot("one");
+        occupyReceiverSlot("two");
 
-        var sync = lab.raising(lab.a, 1, lab.b, 2);
-        await().atMost(PATIENCE)
-                .during(STALL.plusSeconds(1))
+        var sync = lab.startSync(lab.a, 1, lab.b, 2);
+        await().atMost(TIMEOUT)
+                .during(STALL_TIMEOUT.plusSeconds(1))
                 .until(() -> isQueuedBehind("earlier syncs to the other server"));
-        get(
+        awaitResult(
                 lab.b
                         .hypervisor()
                         .replicas()
-                        .stop(new VmName("one"), lab.right(2).epoch(), StopMode.KILL));
-        await().atMost(PATIENCE).until(() -> isQueuedBehind("the restore and the clone"));
-        restore.close();
-        assertThat(get(sync).getFirst().what()).isEqualTo("copied the disks");
-        get(lab.b.hypervisor().pairs().inLockstep(lab.right(2), lab.right(1)));
+                        .stop(new VmName("one"), lab.runRight(2).epoch(), StopMode.KILL));
+        await().atMost(TIMEOUT).until(() -> isQueuedBehind("the restore and the clone"));
+        restoreSlot.close();
+        assertThat(awaitResult(sync).getFirst().step()).isEqualTo("copied the disks");
+        awaitResult(lab.b.hypervisor().pairs().awaitLockstep(lab.runRight(2), lab.runRight(1)));
 
-        occupySender("another restore");
-        occupyReceiver("three");
-        get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
-        assertThat(lab.pair(lab.a, 1, lab.b, 3)).contains("KiB that had changed");
-        assertThat(Files.mismatch(PairLab.file(lab.a, "data.raw"), PairLab.file(lab.b, "data.raw")))
+        occupySenderSlot("another restore");
+        occupyReceiverSlot("three");
+        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+        assertThat(lab.establishPair(lab.a, 1, lab.b, 3)).contains("KiB that had changed");
+        assertThat(Files.mismatch(PairLab.diskFile(lab.a, "data.raw"), PairLab.diskFile(lab.b, "data.raw")))
                 .isNegative();
     }
 
     @Test
-    void aQueuedSyncCanBeCanceled() throws Exception {
+    void queuedSyncCanBeCanceled() throws Exception {
         start();
-        occupySender("a");
-        occupySender("b");
-        var sync = lab.raising(lab.a, 1, lab.b, 2);
-        await().atMost(PATIENCE).until(() -> isQueuedBehind("a and b"));
+        occupySenderSlot("a");
+        occupySenderSlot("b");
+        var sync = lab.startSync(lab.a, 1, lab.b, 2);
+        await().atMost(TIMEOUT).until(() -> isQueuedBehind("a and b"));
 
-        get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
+        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
 
-        assertThatThrownBy(() -> get(sync)).hasMessageContaining("canceled");
-        assertThat(lab.answersIpv4(PATIENCE)).isTrue();
+        assertThatThrownBy(() -> awaitResult(sync)).hasMessageContaining("canceled");
+        assertThat(lab.isReachableOverIpv4(TIMEOUT)).isTrue();
     }
 
     @Test
-    void aLongSearchForHolesIsNotAStall() throws Exception {
+    void longScanForHolesDoesNotCountAsStall() throws Exception {
         start();
-        var source = PairLab.file(lab.a, "data.raw");
+        var source = PairLab.diskFile(lab.a, "data.raw");
         try (var file = new RandomAccessFile(source.toFile(), "rw")) {
-            for (long at = 0; at < file.length(); at += 256 << 10) {
-                file.seek(at);
+            for (long address = 0; address < file.length(); address += 256 << 10) {
+                file.seek(address);
                 file.write(1);
             }
             file.getFD().sync();
         }
-        var daemon = lab.program(lab.a, 1, ReplicaFiles.Role.STORAGE);
-        var at =
-                get(
+        var daemon = lab.replicaProcess(lab.a, 1, ReplicaFiles.Role.STORAGE);
+        var address =
+                awaitResult(
                         lab.b
                                 .hypervisor()
                                 .pairs()
                                 .prepareSecondary(
-                                        lab.right(2),
-                                        lab.right(1),
+                                        lab.runRight(2),
+                                        lab.runRight(1),
                                         PairPurpose.MIRROR,
                                         lab.spec(),
-                                        Past.RAN));
+                                        DiskHistory.HAS_RUN));
 
         // The first report comes just after the job has begun. A stopped daemon prolongs its
         // search.
@@ -111,53 +111,53 @@ class RealLargeSyncTest {
                 lab.a
                         .hypervisor()
                         .pairs()
-                        .raise(
-                                lab.right(1),
-                                lab.right(2),
-                                at,
+                        .sync(
+                                lab.runRight(1),
+                                lab.runRight(2),
+                                address,
                                 (_, percent) -> {
                                     if (percent == 0) {
                                         PairLab.signal(daemon, "STOP");
                                     }
                                 });
         try {
-            await().atMost(PATIENCE).during(STALL.plusSeconds(1)).until(this::isSearching);
+            await().atMost(TIMEOUT).during(STALL_TIMEOUT.plusSeconds(1)).until(this::isScanningForHoles);
         } finally {
             PairLab.signal(daemon, "CONT");
         }
 
-        get(sync);
-        assertThat(Files.mismatch(source, PairLab.file(lab.b, "data.raw"))).isNegative();
+        awaitResult(sync);
+        assertThat(Files.mismatch(source, PairLab.diskFile(lab.b, "data.raw"))).isNegative();
     }
 
-    private boolean isSearching() {
+    private boolean isScanningForHoles() {
         return lab.qmp(lab.a, 1).jobs().values().stream()
                 .anyMatch(job -> job.path("len").asLong() == 0);
     }
 
     private void start() throws InterruptedException {
-        lab.withDataDisk(PairLab.disk("data").withSizeMiB(1024), PairPurpose.MIRROR);
+        lab.useDataDisk(PairLab.disk("data").withSizeMiB(1024), PairPurpose.MIRROR);
         lab.start(lab.a, 1);
     }
 
     private boolean isQueuedBehind(String jobs) {
-        return lab.a.hypervisor().look().transfers().containsValue(Transfer.queued(jobs));
+        return lab.a.hypervisor().inspector().transfers().containsValue(TransferProgress.queued(jobs));
     }
 
-    private BulkQueue.Slot occupySender(String job) {
-        return lab.a.hypervisor().bulk().enter(BulkQueue.Urgency.START, 0, job, _ -> {});
+    private BulkQueue.Slot occupySenderSlot(String job) {
+        return lab.a.hypervisor().bulkQueue().enter(BulkQueue.Urgency.START, 0, job, _ -> {});
     }
 
-    private void occupyReceiver(String vm) {
-        get(
+    private void occupyReceiverSlot(String vm) {
+        awaitResult(
                 lab.b
                         .hypervisor()
                         .pairs()
                         .prepareSecondary(
-                                lab.b.right(vm, 2),
-                                lab.b.right(vm, 1),
+                                lab.b.runRight(vm, 2),
+                                lab.b.runRight(vm, 1),
                                 PairPurpose.MIRROR,
                                 lab.spec().withName(new VmName(vm)),
-                                Past.RAN));
+                                DiskHistory.HAS_RUN));
     }
 }

@@ -2,7 +2,7 @@ package dev.belay.qemu;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.Past;
+import dev.belay.decision.DiskHistory;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.VmName;
@@ -18,46 +18,46 @@ import org.junit.jupiter.api.Timeout;
 @Tag("guests")
 @Timeout(900)
 class RealLoadTest {
-    private static final int VMS = 20;
-    private static final int SAMPLES = 100;
+    private static final int VM_COUNT = 20;
+    private static final int SAMPLE_COUNT = 100;
 
     @Test
-    void eachVmHasItsOwnFigures() throws Exception {
+    void reportsSeparateStatisticsForEachVm() throws Exception {
         try (var lab = new QemuLab(0)) {
             var disk = new DiskSpec("data", DiskKind.EPHEMERAL, Optional.empty(), "raw", 64);
-            for (int k = 0; k < VMS; k++) {
-                QemuLab.get(
+            for (int i = 0; i < VM_COUNT; i++) {
+                QemuLab.awaitResult(
                         lab.hypervisor()
                                 .replicas()
                                 .start(
-                                        lab.right("vm" + k, 1),
-                                        lab.spec("vm" + k, k, List.of(disk)),
-                                        Past.NONE));
-                lab.awaitEcho(k);
+                                        lab.runRight("vm" + i, 1),
+                                        lab.spec("vm" + i, i, List.of(disk)),
+                                        DiskHistory.NONE));
+                lab.awaitEcho(i);
             }
-            var look = lab.hypervisor().look();
+            var inspector = lab.hypervisor().inspector();
 
-            look.sampleLoad();
-            lab.ask(3, 8, "x".repeat(200), Duration.ofMinutes(1));
-            look.sampleLoad();
+            inspector.sampleLoad();
+            lab.request(3, 8, "x".repeat(200), Duration.ofMinutes(1));
+            inspector.sampleLoad();
 
-            var latest = look.load().latest();
-            assertThat(latest)
-                    .hasSize(VMS + 1)
+            var latestSamples = inspector.loadHistory().latest();
+            assertThat(latestSamples)
+                    .hasSize(VM_COUNT + 1)
                     .allSatisfy((_, sample) -> assertThat(sample.memoryBytes()).isPositive());
-            var writer = look.load().of(Optional.of(new VmName("vm3")), false).getLast();
-            assertThat(writer.diskWriteBytes()).isPositive();
-            assertThat(writer.networkOutBytes()).isPositive();
-            assertThat(writer.networkInBytes()).isGreaterThan(writer.networkOutBytes());
+            var writerSample = inspector.loadHistory().samples(Optional.of(new VmName("vm3")), false).getLast();
+            assertThat(writerSample.diskWriteBytes()).isPositive();
+            assertThat(writerSample.networkOutBytes()).isPositive();
+            assertThat(writerSample.networkInBytes()).isGreaterThan(writerSample.networkOutBytes());
 
-            var before = cpuTime();
-            for (int k = 0; k < SAMPLES; k++) {
-                look.sampleLoad();
+            var initialCpuTime = cpuTime();
+            for (int i = 0; i < SAMPLE_COUNT; i++) {
+                inspector.sampleLoad();
             }
-            double millis = (double) cpuTime().minus(before).toMillis() / SAMPLES;
+            double cpuMillisPerSample = (double) cpuTime().minus(initialCpuTime).toMillis() / SAMPLE_COUNT;
             System.out.printf(
                     "measured: %.1f ms of CPU per sample, or %.2f%% of a core%n",
-                    millis, 100 * millis / LoadHistory.INTERVAL.toMillis());
+                    cpuMillisPerSample, 100 * cpuMillisPerSample / LoadHistory.SAMPLE_INTERVAL.toMillis());
         }
     }
 

@@ -1,15 +1,15 @@
 package dev.belay.qemu;
 
-import static dev.belay.qemu.QemuLab.get;
+import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.decision.Past;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.VmSpec;
@@ -51,12 +51,12 @@ class RealMigrationTest {
         lab.close();
     }
 
-    private void runs(DiskKind kind) throws Exception {
-        runs(disk(kind));
+    private void startWithDisk(DiskKind kind) throws Exception {
+        startWithDisk(disk(kind));
     }
 
-    private void runs(DiskSpec disk) throws Exception {
-        lab.becomes(with(lab.spec().at(Level.RESTART), List.of(disk)), PairPurpose.MIGRATION);
+    private void startWithDisk(DiskSpec diskSpec) throws Exception {
+        lab.useSpec(withDisks(lab.spec().atLevel(ProtectionLevel.RESTART), List.of(diskSpec)), PairPurpose.MIGRATION);
         lab.start(lab.a, 1);
     }
 
@@ -71,27 +71,27 @@ class RealMigrationTest {
         return new DiskSpec("root", kind, Optional.of(image.toString()), "raw", 0);
     }
 
-    private static VmSpec with(VmSpec spec, List<DiskSpec> disks) {
+    private static VmSpec withDisks(VmSpec spec, List<DiskSpec> disks) {
         return spec.withDisks(disks);
     }
 
     /** As the journal has it done: the first one is ended, the second one goes on. */
-    private void migrate(QemuLab from, int own, QemuLab to, int other) {
-        var timings = lab.raise(from, own, to, other);
-        get(to.hypervisor().pairs().inLockstep(lab.right(other), lab.right(own)));
-        var ended = end(from, own);
-        var gone = get(to.hypervisor().pairs().goSolo(lab.right(other), lab.right(own)));
-        get(ended);
-        report(timings);
-        report(gone);
+    private void migrate(QemuLab from, int sourceEpoch, QemuLab to, int targetEpoch) {
+        var timings = lab.sync(from, sourceEpoch, to, targetEpoch);
+        awaitResult(to.hypervisor().pairs().awaitLockstep(lab.runRight(targetEpoch), lab.runRight(sourceEpoch)));
+        var sourceKilled = kill(from, sourceEpoch);
+        var resumeTimings = awaitResult(to.hypervisor().pairs().goSolo(lab.runRight(targetEpoch), lab.runRight(sourceEpoch)));
+        awaitResult(sourceKilled);
+        printTimings(timings);
+        printTimings(resumeTimings);
     }
 
-    private CompletionStage<?> end(QemuLab on, int epoch) {
-        var right = lab.right(epoch);
-        return on.hypervisor().replicas().stop(right.vm(), right.epoch(), StopMode.KILL);
+    private CompletionStage<?> kill(QemuLab server, int epoch) {
+        var runRight = lab.runRight(epoch);
+        return server.hypervisor().replicas().stop(runRight.vm(), runRight.epoch(), StopMode.KILL);
     }
 
-    private static void report(List<Timing> timings) {
+    private static void printTimings(List<Timing> timings) {
         System.out.println("measured: " + timings);
     }
 
@@ -104,76 +104,76 @@ class RealMigrationTest {
         "EPHEMERAL,true",
         "MIRRORED,true"
     })
-    void aGuestGoesThereAndBackAndKeepsItsMemoryDiskAndConnections(DiskKind kind, boolean fastPath)
+    void migratingAwayAndBackPreservesMemoryDiskAndConnections(DiskKind kind, boolean fastPath)
             throws Exception {
-        runs(disk(kind).withFastPath(fastPath));
-        try (var memory = new Chatter(lab.guestAddress(), 7);
-                var disk = new Chatter(lab.guestAddress(), 8)) {
-            disk.awaitMore(20);
+        startWithDisk(disk(kind).withFastPath(fastPath));
+        try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7);
+                var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            diskClient.awaitReplies(20);
             migrate(lab.a, 1, lab.b, 2);
             assertThat(lab.progress).contains("MIGRATION 100");
-            disk.awaitMore(20);
-            memory.awaitMore(20);
-            assertThat(lab.a.hypervisor().replicas().running()).isEmpty();
+            diskClient.awaitReplies(20);
+            memoryClient.awaitReplies(20);
+            assertThat(lab.a.hypervisor().replicas().runningReplicas()).isEmpty();
             migrate(lab.b, 2, lab.a, 3);
-            disk.awaitMore(20);
-            memory.awaitMore(20);
+            diskClient.awaitReplies(20);
+            memoryClient.awaitReplies(20);
             System.out.println(
-                    "measured: longest " + memory.longestMillis() + " " + disk.longestMillis());
-            memory.check();
-            disk.check();
-            var before = disk.total();
-            var there = lab.records();
+                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+            memoryClient.assertNoFailure();
+            diskClient.assertNoFailure();
+            var acknowledgedWrites = diskClient.lastSequenceNumber();
+            var storedRecords = lab.recordCount();
             // It goes on writing.
-            assertThat(there).isBetween(before, disk.total() + 1);
+            assertThat(storedRecords).isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
     }
 
     @Test
-    void theTargetWaitsForTheLockOfASourceOnTheFastPath() throws Exception {
-        runs(disk(DiskKind.SHARED).withFastPath(true));
-        lab.pair(lab.a, 1, lab.b, 2);
-        var resumed = lab.b.hypervisor().pairs().goSolo(lab.right(2), lab.right(1));
+    void targetWaitsUntilSourceQemuReleasesDiskLock() throws Exception {
+        startWithDisk(disk(DiskKind.SHARED).withFastPath(true));
+        lab.establishPair(lab.a, 1, lab.b, 2);
+        var resumed = lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1));
         await().atMost(Duration.ofMinutes(1))
-                .until(() -> lab.disks(lab.b, 2).nodes().containsKey("leg0"));
+                .until(() -> lab.storageQmp(lab.b, 2).nodes().containsKey("leg0"));
         assertThat(resumed).isNotDone();
 
-        get(end(lab.a, 1));
+        awaitResult(kill(lab.a, 1));
 
-        get(resumed);
-        try (var disk = new Chatter(lab.guestAddress(), 8)) {
-            disk.awaitMore(5);
+        awaitResult(resumed);
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            diskClient.awaitReplies(5);
         }
     }
 
     @Test
-    void aGuestWithoutDisksGoesThere() throws Exception {
-        lab.becomes(with(lab.spec().at(Level.RESTART), List.of()), PairPurpose.MIGRATION);
+    void migratesGuestWithoutDisks() throws Exception {
+        lab.useSpec(withDisks(lab.spec().atLevel(ProtectionLevel.RESTART), List.of()), PairPurpose.MIGRATION);
         lab.start(lab.a, 1);
-        try (var memory = new Chatter(lab.guestAddress(), 7)) {
-            memory.awaitMore(20);
+        try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7)) {
+            memoryClient.awaitReplies(20);
             migrate(lab.a, 1, lab.b, 2);
-            memory.awaitMore(20);
-            memory.check();
+            memoryClient.awaitReplies(20);
+            memoryClient.assertNoFailure();
         }
     }
 
     @Test
-    void itRunsOnWhereItWasWhenTheOtherServerIsNotPicked() throws Exception {
-        runs(DiskKind.SHARED);
-        try (var memory = new Chatter(lab.guestAddress(), 7);
-                var disk = new Chatter(lab.guestAddress(), 8)) {
-            disk.awaitMore(20);
-            lab.raise(lab.a, 1, lab.b, 2);
+    void guestResumesOnSourceWhenMigrationIsAbandoned() throws Exception {
+        startWithDisk(DiskKind.SHARED);
+        try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7);
+                var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            diskClient.awaitReplies(20);
+            lab.sync(lab.a, 1, lab.b, 2);
             assertThat(lab.qmp(lab.a, 1).status()).isEqualTo("postmigrate");
-            get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
-            disk.awaitMore(20);
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+            diskClient.awaitReplies(20);
             assertThat(lab.qmp(lab.b, 2).status()).isEqualTo("paused");
-            get(end(lab.b, 2));
+            awaitResult(kill(lab.b, 2));
             migrate(lab.a, 1, lab.b, 3);
-            disk.awaitMore(20);
-            memory.check();
-            disk.check();
+            diskClient.awaitReplies(20);
+            memoryClient.assertNoFailure();
+            diskClient.assertNoFailure();
         }
     }
 
@@ -181,132 +181,132 @@ class RealMigrationTest {
     @EnumSource(
             value = DiskKind.class,
             names = {"SHARED", "EPHEMERAL"})
-    void itRunsOnWhenTheOtherServersQemuDiesMeanwhile(DiskKind kind) throws Exception {
-        runs(kind);
-        try (var disk = new Chatter(lab.guestAddress(), 8)) {
-            disk.awaitMore(20);
-            var at = get(prepared(2));
+    void guestKeepsRunningWhenTargetQemuDies(DiskKind kind) throws Exception {
+        startWithDisk(kind);
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            diskClient.awaitReplies(20);
+            var address = awaitResult(prepareTarget(2));
             var target = lab.qemu(lab.b, 2);
             assertThatThrownBy(() ->
-                            get(
+                            awaitResult(
                                     lab.a
                                             .hypervisor()
                                             .pairs()
-                                            .raise(
-                                                    lab.right(1),
-                                                    lab.right(2),
-                                                    at,
+                                            .sync(
+                                                    lab.runRight(1),
+                                                    lab.runRight(2),
+                                                    address,
                                                     (_, _) -> target.destroyForcibly())))
                     .isInstanceOfSatisfying(
                             HypervisorException.class,
                             e -> {
                                 assertThat(e).hasMessageContaining("could not be migrated to");
-                                assertThat(e.isUndone()).isTrue();
+                                assertThat(e.isRolledBack()).isTrue();
                             });
-            disk.awaitMore(20);
+            diskClient.awaitReplies(20);
             assertThat(lab.qmp(lab.a, 1).jobs()).isEmpty();
-            disk.check();
+            diskClient.assertNoFailure();
         }
     }
 
-    private CompletionStage<PairAddress> prepared(int epoch) {
+    private CompletionStage<PairAddress> prepareTarget(int epoch) {
         return lab.b
                 .hypervisor()
                 .pairs()
                 .prepareSecondary(
-                        lab.right(epoch),
-                        lab.right(1),
+                        lab.runRight(epoch),
+                        lab.runRight(1),
                         PairPurpose.MIGRATION,
                         lab.spec(),
-                        Past.RAN);
+                        DiskHistory.HAS_RUN);
     }
 
     /** Another process of the node, which has found it and talks to it. */
-    private void startAnew(QemuLab server, int epoch) {
+    private void restartNode(QemuLab server, int epoch) {
         server.reopen();
-        assertThat(get(server.hypervisor().replicas().adopt())).hasSize(1);
+        assertThat(awaitResult(server.hypervisor().replicas().reattach())).hasSize(1);
         Awaitility.await()
                 .atMost(Duration.ofMinutes(1))
-                .until(() -> server.hypervisor().qmp(lab.right(epoch)) != null);
+                .until(() -> server.hypervisor().qmp(lab.runRight(epoch)) != null);
     }
 
     /** Nobody knows but the disk then that all of it has left. */
     @Test
-    void bothNodesProcessesMayStartAnewBeforeTheOtherServerIsPicked() throws Exception {
-        runs(DiskKind.SHARED);
-        try (var disk = new Chatter(lab.guestAddress(), 8)) {
-            disk.awaitMore(20);
-            lab.raise(lab.a, 1, lab.b, 2);
-            startAnew(lab.a, 1);
-            startAnew(lab.b, 2);
-            var at = get(prepared(2));
+    void completesWhenBothNodesRestartBeforeSwitchover() throws Exception {
+        startWithDisk(DiskKind.SHARED);
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            diskClient.awaitReplies(20);
+            lab.sync(lab.a, 1, lab.b, 2);
+            restartNode(lab.a, 1);
+            restartNode(lab.b, 2);
+            var address = awaitResult(prepareTarget(2));
             assertThat(
-                            get(
+                            awaitResult(
                                     lab.a
                                             .hypervisor()
                                             .pairs()
-                                            .raise(lab.right(1), lab.right(2), at, (_, _) -> {})))
+                                            .sync(lab.runRight(1), lab.runRight(2), address, (_, _) -> {})))
                     .as("it is done already")
                     .isEmpty();
             assertThat(lab.qmp(lab.a, 1).status()).isEqualTo("postmigrate");
-            get(lab.b.hypervisor().pairs().inLockstep(lab.right(2), lab.right(1)));
-            var ended = end(lab.a, 1);
-            get(lab.b.hypervisor().pairs().goSolo(lab.right(2), lab.right(1)));
-            get(ended);
-            disk.awaitMore(20);
-            disk.check();
+            awaitResult(lab.b.hypervisor().pairs().awaitLockstep(lab.runRight(2), lab.runRight(1)));
+            var sourceKilled = kill(lab.a, 1);
+            awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1)));
+            awaitResult(sourceKilled);
+            diskClient.awaitReplies(20);
+            diskClient.assertNoFailure();
         }
     }
 
     /** Else that would show only when its guest has left the first one. */
     @Test
-    void aServerThatLacksItsBridgeIsNotPrepared() throws Exception {
-        runs(DiskKind.SHARED);
-        try (var _ = lab.withoutBridge()) {
-            assertThatThrownBy(() -> get(prepared(2)))
+    void targetWithoutBridgeIsRejected() throws Exception {
+        startWithDisk(DiskKind.SHARED);
+        try (var _ = lab.hideBridge()) {
+            assertThatThrownBy(() -> awaitResult(prepareTarget(2)))
                     .hasMessageContaining("This server has no bridge '" + lab.a.bridge + "'");
         }
     }
 
     @Test
-    void oneThatDidNotGetAllDoesNotGoOn() throws Exception {
-        runs(DiskKind.SHARED);
-        get(prepared(2));
-        assertThatThrownBy(() -> get(lab.b.hypervisor().pairs().goSolo(lab.right(2), lab.right(1))))
+    void targetDoesNotResumeIncompleteMigration() throws Exception {
+        startWithDisk(DiskKind.SHARED);
+        awaitResult(prepareTarget(2));
+        assertThatThrownBy(() -> awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1))))
                 .hasMessageContaining("migration is incomplete");
         assertThat(lab.qmp(lab.b, 2).status()).isEqualTo("inmigrate");
     }
 
     /** The file's own lock keeps the other server from it, whatever anybody was told. */
     @Test
-    void aDiskThatIsStillUsedIsWaitedFor() throws Exception {
-        runs(DiskKind.SHARED);
-        try (var disk = new Chatter(lab.guestAddress(), 8)) {
-            disk.awaitMore(20);
-            lab.raise(lab.a, 1, lab.b, 2);
-            var going =
+    void targetWaitsUntilSourceReleasesSharedDisk() throws Exception {
+        startWithDisk(DiskKind.SHARED);
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            diskClient.awaitReplies(20);
+            lab.sync(lab.a, 1, lab.b, 2);
+            var firstAttempt =
                     lab.b
                             .hypervisor()
                             .pairs()
-                            .goSolo(lab.right(2), lab.right(1))
+                            .goSolo(lab.runRight(2), lab.runRight(1))
                             .toCompletableFuture();
-            assertThatThrownBy(() -> going.get(2, TimeUnit.SECONDS))
+            assertThatThrownBy(() -> firstAttempt.get(2, TimeUnit.SECONDS))
                     .isInstanceOf(TimeoutException.class);
             assertThat(lab.qmp(lab.b, 2).status()).isEqualTo("paused");
             // What that one has done already the next process finds.
-            startAnew(lab.b, 2);
-            var again =
+            restartNode(lab.b, 2);
+            var secondAttempt =
                     lab.b
                             .hypervisor()
                             .pairs()
-                            .goSolo(lab.right(2), lab.right(1))
+                            .goSolo(lab.runRight(2), lab.runRight(1))
                             .toCompletableFuture();
-            assertThatThrownBy(() -> again.get(2, TimeUnit.SECONDS))
+            assertThatThrownBy(() -> secondAttempt.get(2, TimeUnit.SECONDS))
                     .isInstanceOf(TimeoutException.class);
-            get(end(lab.a, 1));
-            get(again);
-            disk.awaitMore(20);
-            disk.check();
+            awaitResult(kill(lab.a, 1));
+            awaitResult(secondAttempt);
+            diskClient.awaitReplies(20);
+            diskClient.assertNoFailure();
         }
     }
 }

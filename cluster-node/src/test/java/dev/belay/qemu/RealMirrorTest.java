@@ -1,11 +1,11 @@
 package dev.belay.qemu;
 
-import static dev.belay.qemu.QemuLab.get;
+import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.decision.Past;
-import dev.belay.model.Level;
+import dev.belay.decision.DiskHistory;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.qemu.host.PairSettings;
@@ -43,7 +43,7 @@ import org.junit.jupiter.api.Timeout;
 @Tag("disks")
 @Timeout(900)
 class RealMirrorTest {
-    private static final Duration SOON = Duration.ofMinutes(1);
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
     @SuppressWarnings("NullAway.Init")
     private PairLab lab;
@@ -54,9 +54,9 @@ class RealMirrorTest {
         lab =
                 new PairLab(
                         PairSettingsBuilder.builder(PairSettings.DEFAULT)
-                                .peerFlush(Duration.ofHours(1))
+                                .peerFlushInterval(Duration.ofHours(1))
                                 .build());
-        lab.becomes(lab.spec().at(Level.RESTART), PairPurpose.MIRROR);
+        lab.useSpec(lab.spec().atLevel(ProtectionLevel.RESTART), PairPurpose.MIRROR);
     }
 
     @AfterEach
@@ -65,169 +65,169 @@ class RealMirrorTest {
     }
 
     /** Says whether only what had changed was copied. */
-    private boolean mirror(QemuLab primary, int own, QemuLab holder, int other) {
-        var begun = System.nanoTime();
-        var timings = lab.raise(primary, own, holder, other);
-        get(holder.hypervisor().pairs().inLockstep(lab.right(other), lab.right(own)));
-        report("mirrored, " + timings, begun);
+    private boolean syncMirror(QemuLab primary, int primaryEpoch, QemuLab mirrorServer, int mirrorEpoch) {
+        var startNanos = System.nanoTime();
+        var timings = lab.sync(primary, primaryEpoch, mirrorServer, mirrorEpoch);
+        awaitResult(mirrorServer.hypervisor().pairs().awaitLockstep(lab.runRight(mirrorEpoch), lab.runRight(primaryEpoch)));
+        printElapsed("mirrored, " + timings, startNanos);
         // None of them would see what is written to both.
-        assertThat(lab.qmp(primary, own).bitmaps("leg0L." + lab.right(own).epoch())).isEmpty();
-        return timings.getFirst().what().contains("KiB that had changed");
+        assertThat(lab.qmp(primary, primaryEpoch).bitmaps("leg0L." + lab.runRight(primaryEpoch).epoch())).isEmpty();
+        return timings.getFirst().step().contains("KiB that had changed");
     }
 
     /** Bytes that the other one may lack, by this node's notes. */
-    private long noted(String node) {
-        return Collections.max(lab.qmp(lab.a, 1).dirtyBytes(node).values());
+    private long dirtyBytes(String blockNode) {
+        return Collections.max(lab.qmp(lab.a, 1).dirtyBytes(blockNode).values());
     }
 
-    private static void report(String what, long since) {
-        System.out.printf("measured: %s %d ms%n", what, (System.nanoTime() - since) / 1_000_000);
+    private static void printElapsed(String label, long startNanos) {
+        System.out.printf("measured: %s %d ms%n", label, (System.nanoTime() - startNanos) / 1_000_000);
     }
 
-    private void goOnAlone(int loser, long lost) {
-        report("told that the mirror misses a write, from its loss", lost);
-        get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(loser)));
-        report("goes on alone, from its loss", lost);
+    private void continueWithoutMirror(int mirrorEpoch, long lostAtNanos) {
+        printElapsed("told that the mirror misses a write, from its loss", lostAtNanos);
+        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(mirrorEpoch)));
+        printElapsed("goes on alone, from its loss", lostAtNanos);
     }
 
-    private static Path leg(QemuLab on) {
-        return on.settings.disksDir().resolve("legs").resolve(PairLab.VM).resolve("root.raw");
+    private static Path rootDiskFile(QemuLab server) {
+        return server.settings.disksDir().resolve("legs").resolve(PairLab.VM).resolve("root.raw");
     }
 
     /** While the guest stands still. */
     private void assertSameBytes() throws IOException {
         var qmp = lab.qmp(lab.a, 1);
         qmp.run("stop");
-        assertThat(Files.mismatch(leg(lab.a), leg(lab.b))).isEqualTo(-1);
+        assertThat(Files.mismatch(rootDiskFile(lab.a), rootDiskFile(lab.b))).isEqualTo(-1);
         qmp.run("cont");
     }
 
-    private void assertPlain() {
+    private void assertStandalone() {
         var qmp = lab.qmp(lab.a, 1);
         assertThat(qmp.nodes().keySet())
-                .filteredOn(node -> !node.startsWith("#"))
+                .filteredOn(blockNode -> !blockNode.startsWith("#"))
                 .containsExactlyInAnyOrder("vd0", "leg0L.e1");
         assertThat(qmp.jobs()).isEmpty();
         assertThat(qmp.status()).isEqualTo("running");
     }
 
     @Test
-    void itStartsFromTheCopyWithAllThatWasAcknowledged() throws Exception {
+    void restartFromMirrorKeepsAllAcknowledgedWrites() throws Exception {
         lab.start(lab.a, 1);
-        long acknowledged;
-        try (var memory = new Chatter(lab.guestAddress(), 7);
-                var disk = new Chatter(lab.guestAddress(), 8)) {
-            disk.awaitMore(20);
-            assertThat(mirror(lab.a, 1, lab.b, 2)).isFalse();
+        long acknowledgedWrites;
+        try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7);
+                var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            diskClient.awaitReplies(20);
+            assertThat(syncMirror(lab.a, 1, lab.b, 2)).isFalse();
             assertThat(lab.progress).contains("MIRROR 100");
-            assertThat(lab.a.hypervisor().replicas().running())
+            assertThat(lab.a.hypervisor().replicas().runningReplicas())
                     .allSatisfy(status ->
                             assertThat(status.pairRole())
-                                    .isEqualTo(new PairRole.Primary(lab.right(2))));
-            assertThat(lab.b.hypervisor().replicas().running())
+                                    .isEqualTo(new PairRole.Primary(lab.runRight(2))));
+            assertThat(lab.b.hypervisor().replicas().runningReplicas())
                     .allSatisfy(status ->
                             assertThat(status.pairRole())
-                                    .isEqualTo(new PairRole.Secondary(lab.right(1))))
+                                    .isEqualTo(new PairRole.Secondary(lab.runRight(1))))
                     .hasSize(1);
-            disk.awaitMore(30);
-            memory.awaitMore(10);
+            diskClient.awaitReplies(30);
+            memoryClient.awaitReplies(10);
             assertSameBytes();
 
-            var lost = System.nanoTime();
-            lab.program(lab.b, 2, Role.STORAGE).destroyForcibly();
-            RealPairTest.await(lab.b, ReplicaEvent.Ended.class);
-            RealPairTest.await(lab.a, ReplicaEvent.PartnerLost.class);
-            goOnAlone(2, lost);
-            disk.awaitMore(20);
-            assertPlain();
+            var lostAtNanos = System.nanoTime();
+            lab.replicaProcess(lab.b, 2, Role.STORAGE).destroyForcibly();
+            RealPairTest.awaitEvent(lab.b, ReplicaEvent.Exited.class);
+            RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
+            continueWithoutMirror(2, lostAtNanos);
+            diskClient.awaitReplies(20);
+            assertStandalone();
 
-            assertThat(mirror(lab.a, 1, lab.b, 3)).as("only changes").isTrue();
-            disk.awaitMore(20);
+            assertThat(syncMirror(lab.a, 1, lab.b, 3)).as("only changes").isTrue();
+            diskClient.awaitReplies(20);
             assertSameBytes();
             // Its node is not heard, which is no matter of its own.
-            assertThat(lab.a.hypervisor().pairs().partnerSilent(lab.right(1))).isFalse();
-            disk.awaitMore(20);
+            assertThat(lab.a.hypervisor().pairs().onPeerSilent(lab.runRight(1))).isFalse();
+            diskClient.awaitReplies(20);
             // Nothing closes the connection.
-            lost = System.nanoTime();
-            var holder = lab.program(lab.b, 3, Role.STORAGE);
-            PairLab.signal(holder, "STOP");
-            RealPairTest.await(lab.a, ReplicaEvent.PartnerLost.class);
-            goOnAlone(3, lost);
-            holder.destroyForcibly();
-            disk.awaitMore(20);
-            assertPlain();
+            lostAtNanos = System.nanoTime();
+            var mirrorDaemon = lab.replicaProcess(lab.b, 3, Role.STORAGE);
+            PairLab.signal(mirrorDaemon, "STOP");
+            RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
+            continueWithoutMirror(3, lostAtNanos);
+            mirrorDaemon.destroyForcibly();
+            diskClient.awaitReplies(20);
+            assertStandalone();
             System.out.println(
-                    "measured: longest " + memory.longestMillis() + " " + disk.longestMillis());
+                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
 
-            assertThat(mirror(lab.a, 1, lab.b, 4)).as("only changes").isTrue();
-            disk.awaitMore(20);
+            assertThat(syncMirror(lab.a, 1, lab.b, 4)).as("only changes").isTrue();
+            diskClient.awaitReplies(20);
             assertSameBytes();
-            memory.check();
-            disk.check();
+            memoryClient.assertNoFailure();
+            diskClient.assertNoFailure();
             lab.qemu(lab.a, 1).destroyForcibly();
-            RealPairTest.await(lab.a, ReplicaEvent.Ended.class);
-            acknowledged = disk.total();
+            RealPairTest.awaitEvent(lab.a, ReplicaEvent.Exited.class);
+            acknowledgedWrites = diskClient.lastSequenceNumber();
         }
         lab.start(lab.b, 5);
         // One may have been written and not been acknowledged.
-        assertThat(lab.records()).isBetween(acknowledged, acknowledged + 1);
+        assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
     }
 
     @Test
-    void aFailureOfItsOwnDiskIsTheDisksAndNoLossOfTheCopy() throws Exception {
+    void localDiskFailureIsNotReportedAsMirrorLoss() throws Exception {
         lab.start(lab.a, 1);
-        long acknowledged;
-        try (var disk = new Chatter(lab.guestAddress(), 8)) {
-            mirror(lab.a, 1, lab.b, 2);
-            disk.awaitMore(20);
-            lab.program(lab.a, 1, Role.STORAGE).destroyForcibly();
+        long acknowledgedWrites;
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            syncMirror(lab.a, 1, lab.b, 2);
+            diskClient.awaitReplies(20);
+            lab.replicaProcess(lab.a, 1, Role.STORAGE).destroyForcibly();
             var event = lab.a.nextEvent(Duration.ofSeconds(30));
             assertThat(event).isInstanceOf(ReplicaEvent.DiskFailed.class);
-            acknowledged = disk.total();
+            acknowledgedWrites = diskClient.lastSequenceNumber();
         }
-        get(
+        awaitResult(
                 lab.a
                         .hypervisor()
                         .replicas()
-                        .stop(lab.right(1).vm(), lab.right(1).epoch(), StopMode.KILL));
+                        .stop(lab.runRight(1).vm(), lab.runRight(1).epoch(), StopMode.KILL));
         lab.start(lab.b, 3);
-        assertThat(lab.records()).isBetween(acknowledged, acknowledged + 1);
+        assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
     }
 
     /** The copy has it, and the next write to it mends it, mostly. */
     @Test
-    void aSectorThatCannotBeReadIsNoLostDisk() throws Exception {
+    void mirrorServesReadOfUnreadableLocalSector() throws Exception {
         // Of the file system's head; an empty one would not be read.
         var sector = 2;
         lab.start(lab.a, 1);
-        try (var disk = new Chatter(lab.guestAddress(), 8)) {
-            mirror(lab.a, 1, lab.b, 2);
-            BadDisk.loseSector(lab.disks(lab.a, 1), 0, sector);
-            BadDisk.read(lab.qmp(lab.a, 1), 0, sector);
-            assertThat(lastWords()).contains("read 512/512 bytes");
-            disk.awaitMore(10);
-            lab.program(lab.b, 2, Role.STORAGE).destroyForcibly();
-            RealPairTest.await(lab.a, ReplicaEvent.PartnerLost.class);
-            get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
-            disk.awaitMore(10);
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            syncMirror(lab.a, 1, lab.b, 2);
+            DiskFaultInjector.failSectorReads(lab.storageQmp(lab.a, 1), 0, sector);
+            DiskFaultInjector.read(lab.qmp(lab.a, 1), 0, sector);
+            assertThat(qemuLogTail()).contains("read 512/512 bytes");
+            diskClient.awaitReplies(10);
+            lab.replicaProcess(lab.b, 2, Role.STORAGE).destroyForcibly();
+            RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+            diskClient.awaitReplies(10);
             assertThat(lab.a.events).isEmpty();
-            assertPlain();
+            assertStandalone();
         }
     }
 
     /** A whole copy cannot be made then, however often that is tried. */
     @Test
-    void aSectorThatCannotBeCopiedCostsTheGuestNothing() throws Exception {
+    void unreadableSectorFailsSyncButGuestContinues() throws Exception {
         lab.start(lab.a, 1);
-        try (var disk = new Chatter(lab.guestAddress(), 8)) {
-            disk.awaitMore(5);
-            BadDisk.loseSector(lab.disks(lab.a, 1), 0, 2);
-            for (var other = 2; other <= 4; other++) {
-                var second = other;
-                assertThatThrownBy(() -> lab.raise(lab.a, 1, lab.b, second))
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            diskClient.awaitReplies(5);
+            DiskFaultInjector.failSectorReads(lab.storageQmp(lab.a, 1), 0, 2);
+            for (var mirrorEpoch = 2; mirrorEpoch <= 4; mirrorEpoch++) {
+                var secondaryEpoch = mirrorEpoch;
+                assertThatThrownBy(() -> lab.sync(lab.a, 1, lab.b, secondaryEpoch))
                         .hasMessageContaining("could not replicate");
-                disk.awaitMore(10);
-                assertPlain();
+                diskClient.awaitReplies(10);
+                assertStandalone();
             }
             assertThat(lab.a.events).isEmpty();
         }
@@ -235,65 +235,65 @@ class RealMirrorTest {
 
     /** As on any machine. */
     @Test
-    void aGuestAloneIsToldThatASectorCannotBeRead() throws Exception {
+    void standaloneGuestReceivesReadError() throws Exception {
         var spec = lab.spec();
-        lab.becomes(spec.withBoot(Optional.empty()));
-        get(lab.a.hypervisor().replicas().start(lab.right(1), lab.spec(), Past.NONE));
-        Files.write(leg(lab.a), new byte[] {1}, StandardOpenOption.WRITE);
+        lab.useSpec(spec.withBoot(Optional.empty()));
+        awaitResult(lab.a.hypervisor().replicas().start(lab.runRight(1), lab.spec(), DiskHistory.NONE));
+        Files.write(rootDiskFile(lab.a), new byte[] {1}, StandardOpenOption.WRITE);
         var qmp = lab.qmp(lab.a, 1);
         // Its firmware looks there for something to boot. One that is reset before it is up hangs.
         awaitReads(qmp, "rd_operations");
-        BadDisk.loseSector(lab.disks(lab.a, 1), 0, 0);
+        DiskFaultInjector.failSectorReads(lab.storageQmp(lab.a, 1), 0, 0);
         qmp.run("system_reset");
         awaitReads(qmp, "failed_rd_operations");
         assertThat(qmp.status()).isEqualTo("running");
         assertThat(lab.a.events).isEmpty();
     }
 
-    private static void awaitReads(PairQmp qmp, String which) {
+    private static void awaitReads(PairQmp qmp, String counter) {
         Awaitility.await()
-                .atMost(SOON)
-                .until(() -> qmp.run("query-blockstats").at("/0/stats/" + which).asLong() > 0);
+                .atMost(TIMEOUT)
+                .until(() -> qmp.run("query-blockstats").at("/0/stats/" + counter).asLong() > 0);
     }
 
-    private String lastWords() {
-        var right = lab.right(1);
-        return ReplicaFiles.of(lab.a.settings.runDir(), right.vm(), right.epoch())
-                .lastWords(Role.QEMU);
+    private String qemuLogTail() {
+        var runRight = lab.runRight(1);
+        return ReplicaFiles.of(lab.a.settings.runDir(), runRight.vm(), runRight.epoch())
+                .logTail(Role.QEMU);
     }
 
     /** Not in between, in which QEMU names a node of the copy's and no disk. */
     @Test
-    void aFailureOfItsOwnDiskWhileThatIsCopiedEndsTheCopyAndIsTold() throws Exception {
+    void localDiskFailureDuringSyncAbortsSyncAndIsReported() throws Exception {
         lab.start(lab.a, 1);
-        try (var disk = new Chatter(lab.guestAddress(), 8)) {
-            disk.awaitMore(5);
-            assertThatThrownBy(() -> get(copyAnd(this::breakOwnDisk)))
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            diskClient.awaitReplies(5);
+            assertThatThrownBy(() -> awaitResult(syncWithFault(this::breakLocalDisk)))
                     .hasMessageContaining("local disk failed");
-            assertThat(RealPairTest.await(lab.a, ReplicaEvent.DiskFailed.class).disk())
+            assertThat(RealPairTest.awaitEvent(lab.a, ReplicaEvent.DiskFailed.class).disk())
                     .isEqualTo("root");
         }
     }
 
-    private CompletionStage<?> copyAnd(Runnable meanwhile) {
-        var once = new AtomicBoolean();
+    private CompletionStage<?> syncWithFault(Runnable fault) {
+        var injected = new AtomicBoolean();
         return lab.a
                 .hypervisor()
                 .pairs()
-                .raise(
-                        lab.right(1),
-                        lab.right(2),
-                        prepare(2),
+                .sync(
+                        lab.runRight(1),
+                        lab.runRight(2),
+                        prepareMirror(2),
                         (_, _) -> {
-                            if (once.compareAndSet(false, true)) {
-                                meanwhile.run();
+                            if (injected.compareAndSet(false, true)) {
+                                fault.run();
                             }
                         });
     }
 
-    private void breakOwnDisk() {
-        BadDisk.refuse(lab.disks(lab.a, 1), 0, "write");
-        Awaitility.await().atMost(SOON).until(() -> lab.qmp(lab.a, 1).status().equals("io-error"));
+    private void breakLocalDisk() {
+        DiskFaultInjector.failAll(lab.storageQmp(lab.a, 1), 0, "write");
+        Awaitility.await().atMost(TIMEOUT).until(() -> lab.qmp(lab.a, 1).status().equals("io-error"));
     }
 
     /**
@@ -301,58 +301,58 @@ class RealMirrorTest {
      * with {@code GLIBC_TUNABLES=glibc.malloc.perturb=165:glibc.malloc.tcache_count=0} more often.
      */
     @Test
-    void copiesThatBreakOffCostTheGuestNothing() throws Exception {
+    void guestSurvivesInterruptedSyncs() throws Exception {
         lab.start(lab.a, 1);
-        try (var disk = new Chatter(lab.guestAddress(), 8)) {
-            disk.awaitMore(5);
-            var last = 7;
-            for (var other = 2; other <= last; other++) {
-                breakOff(other);
-                disk.awaitMore(5);
-                assertPlain();
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            diskClient.awaitReplies(5);
+            var lastEpoch = 7;
+            for (var mirrorEpoch = 2; mirrorEpoch <= lastEpoch; mirrorEpoch++) {
+                runInterruptedSync(mirrorEpoch);
+                diskClient.awaitReplies(5);
+                assertStandalone();
             }
             // Half a copy is never booted, and nothing to go on from.
             assertThatThrownBy(() ->
-                            get(
+                            awaitResult(
                                     lab.b
                                             .hypervisor()
                                             .replicas()
-                                            .start(lab.right(last + 1), lab.spec(), Past.RAN)))
+                                            .start(lab.runRight(lastEpoch + 1), lab.spec(), DiskHistory.HAS_RUN)))
                     .hasMessageContaining("are incomplete");
-            assertThat(mirror(lab.a, 1, lab.b, last + 2)).as("only changes").isFalse();
-            disk.awaitMore(20);
+            assertThat(syncMirror(lab.a, 1, lab.b, lastEpoch + 2)).as("only changes").isFalse();
+            diskClient.awaitReplies(20);
             assertSameBytes();
         }
     }
 
-    private PairAddress prepare(int other) {
-        return get(
+    private PairAddress prepareMirror(int mirrorEpoch) {
+        return awaitResult(
                 lab.b
                         .hypervisor()
                         .pairs()
                         .prepareSecondary(
-                                lab.right(other),
-                                lab.right(1),
+                                lab.runRight(mirrorEpoch),
+                                lab.runRight(1),
                                 PairPurpose.MIRROR,
                                 lab.spec(),
-                                Past.RAN));
+                                DiskHistory.HAS_RUN));
     }
 
-    private void breakOff(int other) throws IOException {
-        var at = prepare(other);
-        var holder = lab.program(lab.b, other, Role.STORAGE);
+    private void runInterruptedSync(int mirrorEpoch) throws IOException {
+        var address = prepareMirror(mirrorEpoch);
+        var mirrorDaemon = lab.replicaProcess(lab.b, mirrorEpoch, Role.STORAGE);
         assertThatThrownBy(() ->
-                        get(
+                        awaitResult(
                                 lab.a
                                         .hypervisor()
                                         .pairs()
-                                        .raise(
-                                                lab.right(1),
-                                                lab.right(other),
-                                                at,
-                                                (_, _) -> holder.destroyForcibly())))
+                                        .sync(
+                                                lab.runRight(1),
+                                                lab.runRight(mirrorEpoch),
+                                                address,
+                                                (_, _) -> mirrorDaemon.destroyForcibly())))
                 .isInstanceOfSatisfying(
-                        HypervisorException.class, e -> assertThat(e.isUndone()).isTrue())
+                        HypervisorException.class, e -> assertThat(e.isRolledBack()).isTrue())
                 .hasMessageContaining("could not replicate");
     }
 
@@ -362,108 +362,108 @@ class RealMirrorTest {
      */
     @Test
     @Tag("smoke")
-    void nothingIsAcknowledgedWhileTheMirrorIsTakenOut() throws Exception {
+    void noWriteIsAcknowledgedWhileMirrorIsBeingDetached() throws Exception {
         lab.start(lab.a, 1);
-        try (var disk = new Chatter(lab.guestAddress(), 8)) {
-            mirror(lab.a, 1, lab.b, 2);
-            disk.awaitMore(10);
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            syncMirror(lab.a, 1, lab.b, 2);
+            diskClient.awaitReplies(10);
             var qmp = lab.qmp(lab.a, 1);
-            var mirror = lab.right(2).epoch();
-            var quorum = PairCommand.quorum(0, mirror);
-            PairCommand.standInNodes(0, mirror, qmp.size("vd0"))
-                    .forEach(node -> qmp.run("blockdev-add", node));
+            var mirrorEpoch = lab.runRight(2).epoch();
+            var quorumNodeName = PairCommand.quorumNodeName(0, mirrorEpoch);
+            PairCommand.placeholderNodes(0, mirrorEpoch, qmp.size("vd0"))
+                    .forEach(blockNode -> qmp.run("blockdev-add", blockNode));
             qmp.run(
                     "x-blockdev-change",
                     QmpClient.arguments()
-                            .put("parent", quorum)
-                            .put("node", PairCommand.standIn(0, mirror)));
+                            .put("parent", quorumNodeName)
+                            .put("node", PairCommand.placeholderNodeName(0, mirrorEpoch)));
             qmp.nodes()
-                    .getOrDefault(quorum, Map.of())
-                    .forEach((child, node) -> {
-                        if (node.equals(PairCommand.remote(0, mirror))) {
+                    .getOrDefault(quorumNodeName, Map.of())
+                    .forEach((child, blockNode) -> {
+                        if (blockNode.equals(PairCommand.remoteNodeName(0, mirrorEpoch))) {
                             qmp.run(
                                     "x-blockdev-change",
                                     QmpClient.arguments()
-                                            .put("parent", quorum)
+                                            .put("parent", quorumNodeName)
                                             .put("child", child));
                         }
                     });
-            RealPairTest.await(lab.a, ReplicaEvent.PartnerLost.class);
+            RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
             // QEMU tells which copy failed before it has stopped the guest for it.
-            Awaitility.await().atMost(SOON).until(() -> qmp.status().equals("io-error"));
-            get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
-            disk.awaitMore(20);
-            assertPlain();
-            assertThat(mirror(lab.a, 1, lab.b, 3)).as("only changes").isTrue();
-            disk.awaitMore(10);
+            Awaitility.await().atMost(TIMEOUT).until(() -> qmp.status().equals("io-error"));
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+            diskClient.awaitReplies(20);
+            assertStandalone();
+            assertThat(syncMirror(lab.a, 1, lab.b, 3)).as("only changes").isTrue();
+            diskClient.awaitReplies(10);
             assertSameBytes();
         }
     }
 
     @Test
-    void whatChangedIsAllThatIsCopiedOnTheWayIntoLockstepAndOutOfIt() throws Exception {
+    void resyncIsIncrementalWhenEnteringAndLeavingLockstep() throws Exception {
         lab.start(lab.a, 1);
-        try (var disk = new Chatter(lab.guestAddress(), 8)) {
-            mirror(lab.a, 1, lab.b, 2);
-            disk.awaitMore(10);
-            get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
-            disk.awaitMore(10);
-            lab.becomes(PairLab.system(lab.spec()), PairPurpose.LOCKSTEP);
-            for (var second = 3; second <= 5; second++) {
-                var timings = lab.raise(lab.a, 1, lab.b, second);
-                assertThat(timings.getFirst().what()).contains("KiB that had changed");
-                get(lab.b.hypervisor().pairs().inLockstep(lab.right(second), lab.right(1)));
-                disk.awaitMore(10);
-                var epoch = lab.right(second).epoch();
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            syncMirror(lab.a, 1, lab.b, 2);
+            diskClient.awaitReplies(10);
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+            diskClient.awaitReplies(10);
+            lab.useSpec(PairLab.atSystemLevel(lab.spec()), PairPurpose.LOCKSTEP);
+            for (var secondaryEpoch = 3; secondaryEpoch <= 5; secondaryEpoch++) {
+                var timings = lab.sync(lab.a, 1, lab.b, secondaryEpoch);
+                assertThat(timings.getFirst().step()).contains("KiB that had changed");
+                awaitResult(lab.b.hypervisor().pairs().awaitLockstep(lab.runRight(secondaryEpoch), lab.runRight(1)));
+                diskClient.awaitReplies(10);
+                var epoch = lab.runRight(secondaryEpoch).epoch();
                 lab.qmp(lab.a, 1).run("stop");
-                var written = noted(PairCommand.quorum(0, epoch));
-                assertThat(written).isPositive();
-                lab.qemu(lab.b, second).destroyForcibly();
-                RealPairTest.await(lab.a, ReplicaEvent.PartnerLost.class);
-                get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(second)));
-                assertThat(noted("leg0L.e1"))
+                var dirtyInLockstep = dirtyBytes(PairCommand.quorumNodeName(0, epoch));
+                assertThat(dirtyInLockstep).isPositive();
+                lab.qemu(lab.b, secondaryEpoch).destroyForcibly();
+                RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
+                awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(secondaryEpoch)));
+                assertThat(dirtyBytes("leg0L.e1"))
                         .as("bytes noted in lockstep, and after it")
-                        .isGreaterThanOrEqualTo(written);
-                disk.awaitMore(10);
+                        .isGreaterThanOrEqualTo(dirtyInLockstep);
+                diskClient.awaitReplies(10);
             }
-            lab.becomes(lab.spec().at(Level.RESTART), PairPurpose.MIRROR);
-            assertThat(mirror(lab.a, 1, lab.b, 6)).as("only changes").isTrue();
-            disk.awaitMore(10);
+            lab.useSpec(lab.spec().atLevel(ProtectionLevel.RESTART), PairPurpose.MIRROR);
+            assertThat(syncMirror(lab.a, 1, lab.b, 6)).as("only changes").isTrue();
+            diskClient.awaitReplies(10);
             assertSameBytes();
         }
     }
 
     @Test
-    void bothAreFoundAgainByANewProcessOfTheirNodes() throws Exception {
+    void primaryAndMirrorAreReattachedAfterNodeRestart() throws Exception {
         lab.start(lab.a, 1);
-        try (var disk = new Chatter(lab.guestAddress(), 8)) {
-            mirror(lab.a, 1, lab.b, 2);
-            disk.awaitMore(10);
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            syncMirror(lab.a, 1, lab.b, 2);
+            diskClient.awaitReplies(10);
             lab.a.reopen();
             lab.b.reopen();
-            assertThat(get(lab.a.hypervisor().replicas().adopt()).getFirst().pairRole())
-                    .isEqualTo(new PairRole.Primary(lab.right(2)));
-            assertThat(get(lab.b.hypervisor().replicas().adopt()).getFirst().pairRole())
-                    .isEqualTo(new PairRole.Secondary(lab.right(1)));
-            disk.awaitMore(10);
+            assertThat(awaitResult(lab.a.hypervisor().replicas().reattach()).getFirst().pairRole())
+                    .isEqualTo(new PairRole.Primary(lab.runRight(2)));
+            assertThat(awaitResult(lab.b.hypervisor().replicas().reattach()).getFirst().pairRole())
+                    .isEqualTo(new PairRole.Secondary(lab.runRight(1)));
+            diskClient.awaitReplies(10);
             assertThat(
-                            get(
+                            awaitResult(
                                     lab.a
                                             .hypervisor()
                                             .pairs()
-                                            .raise(
-                                                    lab.right(1),
-                                                    lab.right(2),
-                                                    PairAddress.ofMirror("127.0.0.1", 1),
+                                            .sync(
+                                                    lab.runRight(1),
+                                                    lab.runRight(2),
+                                                    PairAddress.forMirror("127.0.0.1", 1),
                                                     (_, _) -> {})))
                     .isEmpty();
             assertSameBytes();
-            lab.program(lab.b, 2, Role.STORAGE).destroyForcibly();
-            RealPairTest.await(lab.b, ReplicaEvent.Ended.class);
-            RealPairTest.await(lab.a, ReplicaEvent.PartnerLost.class);
-            get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
-            disk.awaitMore(10);
-            assertPlain();
+            lab.replicaProcess(lab.b, 2, Role.STORAGE).destroyForcibly();
+            RealPairTest.awaitEvent(lab.b, ReplicaEvent.Exited.class);
+            RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+            diskClient.awaitReplies(10);
+            assertStandalone();
         }
     }
 }

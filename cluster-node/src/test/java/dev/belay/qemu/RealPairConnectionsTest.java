@@ -1,6 +1,6 @@
 package dev.belay.qemu;
 
-import static dev.belay.qemu.QemuLab.get;
+import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.model.KernelBoot;
@@ -29,13 +29,13 @@ import org.junit.jupiter.api.Timeout;
 @Tag("lockstep")
 @Timeout(900)
 class RealPairConnectionsTest {
-    private static final int PATIENCE = 20_000;
-    private static final int EVERY = 30;
+    private static final int TIMEOUT_MILLIS = 20_000;
+    private static final int CONNECT_INTERVAL_MILLIS = 30;
 
     @SuppressWarnings("NullAway.Init")
     private PairLab lab;
 
-    private final List<Talk> talks = new ArrayList<>();
+    private final List<IdleEchoConnection> connections = new ArrayList<>();
 
     /** Which runs the guest, and at what epoch. */
     @SuppressWarnings("NullAway.Init")
@@ -51,104 +51,104 @@ class RealPairConnectionsTest {
 
     @AfterEach
     void closeLab() throws IOException {
-        for (var talk : talks) {
-            talk.close();
+        for (var connection : connections) {
+            connection.close();
         }
         lab.close();
     }
 
     @Test
-    void whatWasOpenedJustBeforeAFailoverOutlivesItAndTheNext() throws Exception {
+    void newConnectionsSurviveRepeatedFailovers() throws Exception {
         lab.start(primary, epoch);
-        try (var door = new ServerSocket(0, 50, InetAddress.getByName(lab.a.hostAddress()))) {
-            door.setSoTimeout(PATIENCE);
+        try (var serverSocket = new ServerSocket(0, 50, InetAddress.getByName(lab.a.hostAddress()))) {
+            serverSocket.setSoTimeout(TIMEOUT_MILLIS);
             // Its greeting is not the same on both servers, and would ask for a checkpoint.
-            var control = kept(Talk.to(lab.guestAddress(), 9, PATIENCE));
-            control.next();
+            var controlConnection = track(IdleEchoConnection.connect(lab.guestAddress(), 9, TIMEOUT_MILLIS));
+            controlConnection.readLine();
             for (var round = 1; round <= 2; round++) {
-                raise();
-                for (var k = 0; k < 2; k++) {
-                    var said = kept(dialed(control, door));
-                    var begun = System.nanoTime();
-                    said.goesOn();
+                establishLockstep();
+                for (var i = 0; i < 2; i++) {
+                    var outbound = track(openFromGuest(controlConnection, serverSocket));
+                    var startNanos = System.nanoTime();
+                    outbound.verifyEcho();
                     System.out.printf(
                             "measured: first words of the guest after %d ms%n",
-                            (System.nanoTime() - begun) / 1_000_000);
+                            (System.nanoTime() - startNanos) / 1_000_000);
                 }
-                noMoreCheckpoints();
-                for (var k = 0; k < 6; k++) {
-                    var opened = kept(Talk.to(lab.guestAddress(), 7, PATIENCE));
-                    if (k % 2 == 0) {
-                        opened.goesOn();
+                suspendPeriodicCheckpoints();
+                for (var i = 0; i < 6; i++) {
+                    var inbound = track(IdleEchoConnection.connect(lab.guestAddress(), 7, TIMEOUT_MILLIS));
+                    if (i % 2 == 0) {
+                        inbound.verifyEcho();
                     }
-                    Thread.sleep(EVERY);
+                    Thread.sleep(CONNECT_INTERVAL_MILLIS);
                 }
-                var unsaid = List.of(dialed(control, door), dialed(control, door));
-                killThePrimary();
-                allGoOn();
-                comeAgain(door, unsaid);
+                var unusedOutbound = List.of(openFromGuest(controlConnection, serverSocket), openFromGuest(controlConnection, serverSocket));
+                failOver();
+                verifyAllConnections();
+                assertSurvivedOrReopened(serverSocket, unusedOutbound);
             }
-            raise();
-            killThePrimary();
-            allGoOn();
+            establishLockstep();
+            failOver();
+            verifyAllConnections();
         }
     }
 
     /** Where the guest does nothing for that, as README asks it to. */
     @Test
-    void whatWasOpenedBeforeACheckpointIsTheSameOnBoth() throws Exception {
-        lab.becomes(plain(lab.spec()));
+    void connectionsOpenedBeforeCheckpointSurviveWithoutSynCookies() throws Exception {
+        lab.useSpec(withoutForcedSynCookies(lab.spec()));
         lab.start(primary, epoch);
-        raise();
-        noMoreCheckpoints();
-        for (var k = 0; k < 3; k++) {
-            kept(Talk.to(lab.guestAddress(), 7, PATIENCE)).goesOn();
+        establishLockstep();
+        suspendPeriodicCheckpoints();
+        for (var i = 0; i < 3; i++) {
+            track(IdleEchoConnection.connect(lab.guestAddress(), 7, TIMEOUT_MILLIS)).verifyEcho();
         }
-        passCheckpoint();
-        killThePrimary();
-        allGoOn();
-        raise();
-        killThePrimary();
-        allGoOn();
+        forceCheckpoint();
+        failOver();
+        verifyAllConnections();
+        establishLockstep();
+        failOver();
+        verifyAllConnections();
     }
 
     /** Until the next checkpoint the secondary has wrong sequence numbers for it. */
     @Test
-    void aConnectionWhoseHandshakeSpansACheckpointSurvivesAfterItsFirstReply() throws Exception {
+    void connectionOpenedAcrossCheckpointSurvivesOnceGuestReplied() throws Exception {
         lab.start(primary, epoch);
-        raise();
-        noMoreCheckpoints();
-        var talk = kept(connectAcrossACheckpoint());
-        talk.goesOn();
-        killThePrimary();
-        talk.goesOn();
+        establishLockstep();
+        suspendPeriodicCheckpoints();
+        var connection = track(connectAcrossCheckpoint());
+        connection.verifyEcho();
+        failOver();
+        connection.verifyEcho();
     }
 
     /** The client's last packet of the handshake is dropped until a checkpoint has passed. */
-    private Talk connectAcrossACheckpoint() throws IOException {
+    private IdleEchoConnection connectAcrossCheckpoint() throws IOException {
         var table = "inet " + lab.a.bridge;
         nft(
                 "table %s { chain out { type filter hook output priority 0; ip daddr %s tcp flags == ack drop; }; }"
                         .formatted(table, lab.guestAddress()));
         try {
-            var talk = Talk.to(lab.guestAddress(), 7, PATIENCE);
-            passCheckpoint();
-            return talk;
+            var connection = IdleEchoConnection.connect(lab.guestAddress(), 7, TIMEOUT_MILLIS);
+            forceCheckpoint();
+            return connection;
         } finally {
             nft("delete table " + table);
         }
     }
 
     private static void nft(String command) {
-        var result = Tool.run(Duration.ofMillis(PATIENCE), List.of("nft", command));
+        var result = Tool.run(Duration.ofMillis(TIMEOUT_MILLIS), List.of("nft", command));
         assertThat(result.status()).as(result.output()).isZero();
     }
 
-    private void passCheckpoint() {
-        get(primary.hypervisor().pairs().passCheckpoint(lab.right(epoch), lab.right(epoch + 1)));
+    private void forceCheckpoint() {
+        awaitResult(primary.hypervisor().pairs().forceCheckpoint(lab.runRight(epoch), lab.runRight(epoch + 1)));
     }
 
-    private static VmSpec plain(VmSpec spec) {
+    private static VmSpec withoutForcedSynCookies(VmSpec spec) {
         var boot = spec.boot().orElseThrow();
         return spec.withBoot(
                 Optional.of(
@@ -158,24 +158,24 @@ class RealPairConnectionsTest {
                                 boot.commandLine().replace("syncookies=2", "syncookies=1"))));
     }
 
-    private Talk kept(Talk talk) {
-        talks.add(talk);
-        return talk;
+    private IdleEchoConnection track(IdleEchoConnection connection) {
+        connections.add(connection);
+        return connection;
     }
 
-    private void allGoOn() throws IOException {
-        for (var talk : talks) {
-            if (talk.counts()) {
-                talk.goesOn();
+    private void verifyAllConnections() throws IOException {
+        for (var connection : connections) {
+            if (connection.hasNumberedReplies()) {
+                connection.verifyEcho();
             }
         }
     }
 
     /** A connection that the guest opened, and in which nobody has said anything. */
-    private Talk dialed(Talk control, ServerSocket door) throws IOException {
-        assertThat(control.ask("!dial " + lab.a.hostAddress() + " " + door.getLocalPort()))
+    private IdleEchoConnection openFromGuest(IdleEchoConnection controlConnection, ServerSocket serverSocket) throws IOException {
+        assertThat(controlConnection.request("!dial " + lab.a.hostAddress() + " " + serverSocket.getLocalPort()))
                 .isEqualTo("dialed");
-        return new Talk(door.accept(), PATIENCE);
+        return new IdleEchoConnection(serverSocket.accept(), TIMEOUT_MILLIS);
     }
 
     /**
@@ -183,54 +183,54 @@ class RealPairConnectionsTest {
      * still about to open them. So the client's ends are of no use, and the guest opens them anew.
      * If the two copies differed in something else, there was a checkpoint, and they go on.
      */
-    private void comeAgain(ServerSocket door, List<Talk> unsaid) throws IOException {
-        var reset = new ArrayList<Integer>();
-        for (var talk : unsaid) {
+    private void assertSurvivedOrReopened(ServerSocket serverSocket, List<IdleEchoConnection> unusedOutbound) throws IOException {
+        var resetPorts = new ArrayList<Integer>();
+        for (var connection : unusedOutbound) {
             try {
-                talk.goesOn();
-                kept(talk);
+                connection.verifyEcho();
+                track(connection);
             } catch (SocketException e) {
                 assertThat(e).hasMessageContaining("reset");
-                reset.add(talk.port());
-                talk.close();
+                resetPorts.add(connection.remotePort());
+                connection.close();
             }
         }
-        var again = new ArrayList<Integer>();
-        while (again.size() < reset.size()) {
-            var talk = kept(new Talk(door.accept(), PATIENCE));
-            again.add(talk.port());
-            talk.goesOn();
+        var reopenedPorts = new ArrayList<Integer>();
+        while (reopenedPorts.size() < resetPorts.size()) {
+            var connection = track(new IdleEchoConnection(serverSocket.accept(), TIMEOUT_MILLIS));
+            reopenedPorts.add(connection.remotePort());
+            connection.verifyEcho();
         }
-        assertThat(again).containsExactlyInAnyOrderElementsOf(reset);
+        assertThat(reopenedPorts).containsExactlyInAnyOrderElementsOf(resetPorts);
     }
 
-    private QemuLab other() {
+    private QemuLab secondary() {
         return primary == lab.a ? lab.b : lab.a;
     }
 
-    private void raise() {
-        lab.raise(primary, epoch, other(), epoch + 1);
+    private void establishLockstep() {
+        lab.sync(primary, epoch, secondary(), epoch + 1);
     }
 
     /** Of those that nobody asks for; then whatever happens comes since the last one. */
-    private void noMoreCheckpoints() throws InterruptedException {
-        var before = primary.hypervisor().checkpoints(lab.right(epoch));
+    private void suspendPeriodicCheckpoints() throws InterruptedException {
+        var initialCount = primary.hypervisor().checkpointCount(lab.runRight(epoch));
         lab.qmp(primary, epoch)
                 .run(
                         "migrate-set-parameters",
                         QmpClient.arguments().put("x-checkpoint-delay", 30_000));
-        for (var end = System.nanoTime() + PATIENCE * 1_000_000L;
-                primary.hypervisor().checkpoints(lab.right(epoch)) == before;
+        for (var deadlineNanos = System.nanoTime() + TIMEOUT_MILLIS * 1_000_000L;
+                primary.hypervisor().checkpointCount(lab.runRight(epoch)) == initialCount;
                 Thread.sleep(5)) {
-            assertThat(System.nanoTime()).isLessThan(end);
+            assertThat(System.nanoTime()).isLessThan(deadlineNanos);
         }
     }
 
-    private void killThePrimary() throws Exception {
-        var survivor = other();
+    private void failOver() throws Exception {
+        var survivor = secondary();
         lab.qemu(primary, epoch).destroyForcibly();
-        RealPairTest.await(survivor, ReplicaEvent.PartnerLost.class);
-        get(survivor.hypervisor().pairs().goSolo(lab.right(epoch + 1), lab.right(epoch)));
+        RealPairTest.awaitEvent(survivor, ReplicaEvent.PeerLost.class);
+        awaitResult(survivor.hypervisor().pairs().goSolo(lab.runRight(epoch + 1), lab.runRight(epoch)));
         primary = survivor;
         epoch++;
     }

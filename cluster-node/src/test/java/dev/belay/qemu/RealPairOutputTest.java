@@ -1,10 +1,10 @@
 package dev.belay.qemu;
 
-import static dev.belay.qemu.QemuLab.get;
+import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.RunRight;
 import dev.belay.os.Tool;
 import dev.belay.qemu.network.TapNames;
@@ -22,10 +22,10 @@ import org.junit.jupiter.api.Timeout;
 @Tag("lockstep")
 @Timeout(900)
 class RealPairOutputTest {
-    private static final Duration SOON = Duration.ofMinutes(1);
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
     /** A guest that may answer does so in milliseconds. */
-    private static final Duration NEVER = Duration.ofSeconds(1);
+    private static final Duration NO_REPLY_TIMEOUT = Duration.ofSeconds(1);
 
     @SuppressWarnings("NullAway.Init")
     private PairLab lab;
@@ -41,88 +41,88 @@ class RealPairOutputTest {
     }
 
     @Test
-    void ipv6IsHeldBackInAPairAndAtLevelSystemAndLetOutAfterwards() throws Exception {
-        var system = lab.spec();
-        lab.becomes(system.at(Level.RESTART));
+    void ipv6IsBlockedOnlyInLockstepOrAtLevelSystem() throws Exception {
+        var systemLevelSpec = lab.spec();
+        lab.useSpec(systemLevelSpec.atLevel(ProtectionLevel.RESTART));
         lab.start(lab.a, 1);
-        awaitIpv6();
-        lab.becomes(system);
-        lab.raise(lab.a, 1, lab.b, 2);
-        assertIpv6IsHeldBack(lab.a);
-        get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
-        lab.a.hypervisor().pairs().levelIs(lab.right(1), Level.SYSTEM);
-        assertIpv6IsHeldBack(lab.a);
-        lab.a.hypervisor().pairs().levelIs(lab.right(1), Level.RESTART);
-        awaitIpv6();
+        awaitIpv6Reachable();
+        lab.useSpec(systemLevelSpec);
+        lab.sync(lab.a, 1, lab.b, 2);
+        assertIpv6Blocked(lab.a);
+        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+        lab.a.hypervisor().pairs().setProtectionLevel(lab.runRight(1), ProtectionLevel.SYSTEM);
+        assertIpv6Blocked(lab.a);
+        lab.a.hypervisor().pairs().setProtectionLevel(lab.runRight(1), ProtectionLevel.RESTART);
+        awaitIpv6Reachable();
 
         // A new process does not know what the kernel was told.
         lab.a.reopen();
-        get(lab.a.hypervisor().replicas().adopt());
-        awaitLevel(lab.a, lab.right(1), Level.SYSTEM);
-        assertIpv6IsHeldBack(lab.a);
+        awaitResult(lab.a.hypervisor().replicas().reattach());
+        setLevelAndAwaitFilterRule(lab.a, lab.runRight(1), ProtectionLevel.SYSTEM);
+        assertIpv6Blocked(lab.a);
         lab.a.reopen();
-        get(lab.a.hypervisor().replicas().adopt());
-        lab.a.hypervisor().pairs().levelIs(lab.right(1), Level.RESTART);
-        awaitIpv6();
+        awaitResult(lab.a.hypervisor().replicas().reattach());
+        lab.a.hypervisor().pairs().setProtectionLevel(lab.runRight(1), ProtectionLevel.RESTART);
+        awaitIpv6Reachable();
 
-        lab.raise(lab.a, 1, lab.b, 3);
+        lab.sync(lab.a, 1, lab.b, 3);
         // Held up on its way.
-        lab.a.hypervisor().pairs().levelIs(lab.right(1), Level.RESTART);
-        assertIpv6IsHeldBack(lab.a);
+        lab.a.hypervisor().pairs().setProtectionLevel(lab.runRight(1), ProtectionLevel.RESTART);
+        assertIpv6Blocked(lab.a);
         lab.qemu(lab.a, 1).destroyForcibly();
-        RealPairTest.await(lab.b, ReplicaEvent.PartnerLost.class);
-        get(lab.b.hypervisor().pairs().goSolo(lab.right(3), lab.right(1)));
-        assertIpv6IsHeldBack(lab.b);
-        lab.b.hypervisor().pairs().levelIs(lab.right(3), Level.RESTART);
-        awaitIpv6();
+        RealPairTest.awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
+        awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(3), lab.runRight(1)));
+        assertIpv6Blocked(lab.b);
+        lab.b.hypervisor().pairs().setProtectionLevel(lab.runRight(3), ProtectionLevel.RESTART);
+        awaitIpv6Reachable();
     }
 
     /** The second copy may have taken over meanwhile. Here it has not, so nothing else tells. */
     @Test
-    void aFirstCopyThatMissedTheSecondStaysMuteInANewProcessAndAsksAgain() throws Exception {
+    void restartedNodeKeepsOutputBlockedAndReportsPeerLossAgain() throws Exception {
         lab.start(lab.a, 1);
-        assertThat(lab.answersIpv4(SOON)).isTrue();
-        lab.raise(lab.a, 1, lab.b, 2);
-        lab.a.hypervisor().pairs().partnerSilent(lab.right(1));
+        assertThat(lab.isReachableOverIpv4(TIMEOUT)).isTrue();
+        lab.sync(lab.a, 1, lab.b, 2);
+        lab.a.hypervisor().pairs().onPeerSilent(lab.runRight(1));
 
         lab.a.reopen();
-        get(lab.a.hypervisor().replicas().adopt());
+        awaitResult(lab.a.hypervisor().replicas().reattach());
 
-        assertThat(RealPairTest.await(lab.a, ReplicaEvent.PartnerLost.class).reason())
+        assertThat(RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class).reason())
                 .contains("before the node restarted");
-        assertThat(lab.answersIpv4(NEVER)).isFalse();
-        get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
-        await().atMost(SOON).until(() -> lab.answersIpv4(SOON));
+        assertThat(lab.isReachableOverIpv4(NO_REPLY_TIMEOUT)).isFalse();
+        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+        await().atMost(TIMEOUT).until(() -> lab.isReachableOverIpv4(TIMEOUT));
     }
 
     /** The guest hears what comes over IPv6, and what it says to that is dropped. */
-    private void assertIpv6IsHeldBack(QemuLab on) {
-        var before = dropped(on);
-        assertThat(lab.answersIpv6(NEVER)).isFalse();
-        await().atMost(SOON).until(() -> dropped(on) > before);
-        assertThat(lab.answersIpv4(SOON)).isTrue();
+    private void assertIpv6Blocked(QemuLab server) {
+        var initialCount = droppedPackets(server);
+        assertThat(lab.isReachableOverIpv6(NO_REPLY_TIMEOUT)).isFalse();
+        await().atMost(TIMEOUT).until(() -> droppedPackets(server) > initialCount);
+        assertThat(lab.isReachableOverIpv4(TIMEOUT)).isTrue();
     }
 
-    private void awaitIpv6() throws InterruptedException {
-        for (var end = System.nanoTime() + SOON.toNanos(); !lab.answersIpv6(NEVER); ) {
-            assertThat(System.nanoTime()).isLessThan(end);
+    private void awaitIpv6Reachable() throws InterruptedException {
+        for (var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos(); !lab.isReachableOverIpv6(NO_REPLY_TIMEOUT); ) {
+            assertThat(System.nanoTime()).isLessThan(deadlineNanos);
             Thread.sleep(20);
         }
     }
 
-    private static void awaitLevel(QemuLab on, RunRight right, Level level)
+    private static void setLevelAndAwaitFilterRule(QemuLab server, RunRight runRight, ProtectionLevel level)
             throws InterruptedException {
-        on.hypervisor().pairs().levelIs(right, level);
-        for (var end = System.nanoTime() + SOON.toNanos();
-                !rules(on).contains("ether type != ");
+        server.hypervisor().pairs().setProtectionLevel(runRight, level);
+        for (var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
+                !rules(server).contains("ether type != ");
                 Thread.sleep(20)) {
-            assertThat(System.nanoTime()).isLessThan(end);
+            assertThat(System.nanoTime()).isLessThan(deadlineNanos);
         }
     }
 
     /** Packets that were held back. */
-    private static long dropped(QemuLab on) {
-        return rules(on)
+    private static long droppedPackets(QemuLab server) {
+        return rules(server)
                 .lines()
                 .filter(line -> line.contains("ether type != "))
                 .mapToLong(line ->
@@ -130,10 +130,10 @@ class RealPairOutputTest {
                 .sum();
     }
 
-    private static String rules(QemuLab on) {
+    private static String rules(QemuLab server) {
         return Tool.run(
-                        SOON,
-                        List.of("nft", "list", "table", "netdev", TapNames.of(on.settings).table()))
+                        TIMEOUT,
+                        List.of("nft", "list", "table", "netdev", TapNames.of(server.settings).table()))
                 .output();
     }
 }

@@ -1,22 +1,22 @@
 package dev.belay.qemu;
 
-import static dev.belay.qemu.QemuLab.get;
+import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.decision.CopyStage;
-import dev.belay.decision.Past;
+import dev.belay.decision.SyncStage;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.VmInput.Timing;
-import dev.belay.decision.replica.CheckpointPace;
+import dev.belay.decision.replica.CheckpointDelayPolicy;
 import dev.belay.model.PairPurpose;
 import dev.belay.os.Tool;
-import dev.belay.qemu.disk.LegFiles;
+import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.pair.PairQmp;
 import dev.belay.qemu.pair.PairState;
-import dev.belay.qemu.replica.Remains;
+import dev.belay.qemu.replica.ReplicaCleaner;
 import dev.belay.qemu.replica.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.PairRole;
@@ -43,7 +43,7 @@ import org.junit.jupiter.api.Timeout;
 @Tag("lockstep")
 @Timeout(900)
 class RealPairTest {
-    private static final Duration SOON = Duration.ofMinutes(1);
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
     @SuppressWarnings("NullAway.Init")
     private PairLab lab;
@@ -58,45 +58,45 @@ class RealPairTest {
         lab.close();
     }
 
-    private static void report(String what, List<Timing> timings) {
-        System.out.println("measured: " + what + " " + timings);
+    private static void printTiming(String label, List<Timing> timings) {
+        System.out.println("measured: " + label + " " + timings);
     }
 
-    private static void report(String what, long since) {
-        System.out.printf("measured: %s %d ms%n", what, (System.nanoTime() - since) / 1_000_000);
+    private static void printTiming(String label, long startNanos) {
+        System.out.printf("measured: %s %d ms%n", label, (System.nanoTime() - startNanos) / 1_000_000);
     }
 
-    static <T extends ReplicaEvent> T await(QemuLab on, Class<T> kind) throws InterruptedException {
-        return kind.cast(await(on, kind::isInstance));
+    static <T extends ReplicaEvent> T awaitEvent(QemuLab server, Class<T> type) throws InterruptedException {
+        return type.cast(awaitEvent(server, type::isInstance));
     }
 
-    private static ReplicaEvent await(QemuLab on, Predicate<ReplicaEvent> wanted)
+    private static ReplicaEvent awaitEvent(QemuLab server, Predicate<ReplicaEvent> filter)
             throws InterruptedException {
         while (true) {
-            var event = on.nextEvent(SOON);
+            var event = server.nextEvent(TIMEOUT);
             System.out.println("measured: told " + event);
-            if (wanted.test(event)) {
+            if (filter.test(event)) {
                 return event;
             }
         }
     }
 
     /** Nothing of any pair is left in the replica's QEMU. */
-    private void assertPlain(QemuLab on, int epoch) {
-        var qmp = lab.qmp(on, epoch);
+    private void assertStandalone(QemuLab server, int epoch) {
+        var qmp = lab.qmp(server, epoch);
         assertThat(qmp.nodes().keySet())
-                .filteredOn(node -> !node.startsWith("#"))
-                .containsExactlyInAnyOrder("vd0", "leg0L." + lab.right(epoch).epoch());
+                .filteredOn(blockNode -> !blockNode.startsWith("#"))
+                .containsExactlyInAnyOrder("vd0", "leg0L." + lab.runRight(epoch).epoch());
         assertThat(qmp.chardevs().keySet()).containsExactlyInAnyOrder("qmp0", "serial0");
         assertThat(qmp.jobs()).isEmpty();
         assertThat(qmp.status()).isEqualTo("running");
-        assertThat(on.hypervisor().replicas().running())
-                .filteredOn(status -> status.right().equals(lab.right(epoch)))
+        assertThat(server.hypervisor().replicas().runningReplicas())
+                .filteredOn(status -> status.runRight().equals(lab.runRight(epoch)))
                 .allSatisfy(status -> assertThat(status.pairRole()).isEqualTo(new PairRole.Alone()))
                 .hasSize(1);
     }
 
-    private static int hugeMib(ProcessHandle process) throws IOException {
+    private static int hugePagesMib(ProcessHandle process) throws IOException {
         return Files.readAllLines(Path.of("/proc/" + process.pid() + "/smaps_rollup")).stream()
                 .filter(line -> line.startsWith("AnonHugePages:"))
                 .mapToInt(line -> Integer.parseInt(line.replaceAll("\\D", "")) / 1024)
@@ -104,471 +104,471 @@ class RealPairTest {
     }
 
     @Test
-    void oneConnectionOutlivesThreeLosses() throws Exception {
+    void connectionsSurviveThreeSuccessiveFailures() throws Exception {
         lab.start(lab.a, 1);
-        try (var memory = new Chatter(lab.guestAddress(), 7);
-                var disk = new Chatter(lab.guestAddress(), 8)) {
-            memory.awaitMore(20);
-            disk.awaitMore(20);
-            var begun = System.nanoTime();
-            var timings = lab.raise(lab.a, 1, lab.b, 2);
-            report("prepare and raise", begun);
-            report("raise", timings);
+        try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7);
+                var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            memoryClient.awaitReplies(20);
+            diskClient.awaitReplies(20);
+            var startNanos = System.nanoTime();
+            var timings = lab.sync(lab.a, 1, lab.b, 2);
+            printTiming("prepare and raise", startNanos);
+            printTiming("raise", timings);
             assertThat(lab.progress).contains("DISKS 100", "MEMORY 100", "LOCKSTEP 100");
-            memory.awaitMore(50);
-            disk.awaitMore(50);
+            memoryClient.awaitReplies(50);
+            diskClient.awaitReplies(50);
             System.out.println(
-                    "measured: longest " + memory.longestMillis() + " " + disk.longestMillis());
+                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
             // The guest's memory, and the copy of it that a takeover gives back.
             Awaitility.await()
-                    .atMost(SOON)
-                    .until(() -> hugeMib(lab.qemu(lab.b, 2)) > 1.9 * lab.spec().memoryMiB());
+                    .atMost(TIMEOUT)
+                    .until(() -> hugePagesMib(lab.qemu(lab.b, 2)) > 1.9 * lab.spec().memoryMiB());
 
-            begun = System.nanoTime();
+            startNanos = System.nanoTime();
             lab.qemu(lab.a, 1).destroyForcibly();
-            await(lab.b, ReplicaEvent.PartnerLost.class);
-            report("kill to PartnerLost", begun);
+            awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
+            printTiming("kill to PartnerLost", startNanos);
             // Nobody picked it yet: it has taken over, and waits.
             Awaitility.await()
-                    .atMost(SOON)
+                    .atMost(TIMEOUT)
                     .until(() -> lab.qmp(lab.b, 2).status().equals("paused"));
-            report("kill to a guest that may go on", begun);
-            timings = get(lab.b.hypervisor().pairs().goSolo(lab.right(2), lab.right(1)));
-            report("kill to solo", begun);
-            report("promote", timings);
-            memory.awaitMore(50);
-            disk.awaitMore(50);
+            printTiming("kill to a guest that may go on", startNanos);
+            timings = awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1)));
+            printTiming("kill to solo", startNanos);
+            printTiming("promote", timings);
+            memoryClient.awaitReplies(50);
+            diskClient.awaitReplies(50);
             System.out.println(
-                    "measured: longest " + memory.longestMillis() + " " + disk.longestMillis());
-            assertPlain(lab.b, 2);
-            assertThat(lab.b.hypervisor().look().lockstep()).isEmpty();
+                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+            assertStandalone(lab.b, 2);
+            assertThat(lab.b.hypervisor().inspector().lockstepStatistics()).isEmpty();
 
-            report("raise again", lab.raise(lab.b, 2, lab.a, 3));
-            memory.awaitMore(30);
-            disk.awaitMore(30);
+            printTiming("raise again", lab.sync(lab.b, 2, lab.a, 3));
+            memoryClient.awaitReplies(30);
+            diskClient.awaitReplies(30);
             System.out.println(
-                    "measured: longest " + memory.longestMillis() + " " + disk.longestMillis());
-            begun = System.nanoTime();
+                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+            startNanos = System.nanoTime();
             lab.qemu(lab.a, 3).destroyForcibly();
-            await(lab.b, ReplicaEvent.PartnerLost.class);
-            report("kill of the secondary to PartnerLost", begun);
-            timings = get(lab.b.hypervisor().pairs().goSolo(lab.right(2), lab.right(3)));
-            report("kill of the secondary to solo", begun);
-            report("solo", timings);
-            memory.awaitMore(30);
-            disk.awaitMore(30);
+            awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
+            printTiming("kill of the secondary to PartnerLost", startNanos);
+            timings = awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(3)));
+            printTiming("kill of the secondary to solo", startNanos);
+            printTiming("solo", timings);
+            memoryClient.awaitReplies(30);
+            diskClient.awaitReplies(30);
             System.out.println(
-                    "measured: longest " + memory.longestMillis() + " " + disk.longestMillis());
-            assertPlain(lab.b, 2);
+                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+            assertStandalone(lab.b, 2);
 
-            report("raise once more", lab.raise(lab.b, 2, lab.a, 4));
-            memory.awaitMore(30);
-            disk.awaitMore(30);
+            printTiming("raise once more", lab.sync(lab.b, 2, lab.a, 4));
+            memoryClient.awaitReplies(30);
+            diskClient.awaitReplies(30);
             System.out.println(
-                    "measured: longest " + memory.longestMillis() + " " + disk.longestMillis());
-            begun = System.nanoTime();
+                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+            startNanos = System.nanoTime();
             PairLab.signal(lab.qemu(lab.b, 2), "STOP");
-            await(lab.b, ReplicaEvent.Hung.class);
-            report("SIGSTOP of the primary to Hung", begun);
-            timings = get(lab.a.hypervisor().pairs().goSolo(lab.right(4), lab.right(2)));
-            report("SIGSTOP of the primary to solo", begun);
-            report("promote", timings);
-            memory.awaitMore(30);
-            disk.awaitMore(30);
+            awaitEvent(lab.b, ReplicaEvent.Hung.class);
+            printTiming("SIGSTOP of the primary to Hung", startNanos);
+            timings = awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(4), lab.runRight(2)));
+            printTiming("SIGSTOP of the primary to solo", startNanos);
+            printTiming("promote", timings);
+            memoryClient.awaitReplies(30);
+            diskClient.awaitReplies(30);
             System.out.println(
-                    "measured: longest " + memory.longestMillis() + " " + disk.longestMillis());
-            assertPlain(lab.a, 4);
-            get(
+                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+            assertStandalone(lab.a, 4);
+            awaitResult(
                     lab.b
                             .hypervisor()
                             .replicas()
-                            .stop(lab.right(2).vm(), lab.right(2).epoch(), StopMode.KILL));
-            memory.awaitMore(30);
-            var before = disk.total();
-            var there = lab.records();
+                            .stop(lab.runRight(2).vm(), lab.runRight(2).epoch(), StopMode.KILL));
+            memoryClient.awaitReplies(30);
+            var initialCount = diskClient.lastSequenceNumber();
+            var storedRecords = lab.recordCount();
             // It goes on writing.
-            assertThat(there).isBetween(before, disk.total() + 1);
+            assertThat(storedRecords).isBetween(initialCount, diskClient.lastSequenceNumber() + 1);
         }
     }
 
     @Test
-    void aRaiseThatLosesItsSecondLeavesAnOrdinaryVm() throws Exception {
+    void vmRunsStandaloneWhenSecondaryDiesDuringSync() throws Exception {
         lab.start(lab.a, 1);
-        try (var disk = new Chatter(lab.guestAddress(), 8)) {
-            disk.awaitMore(5);
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            diskClient.awaitReplies(5);
             var epoch = 2;
-            for (var moment :
+            for (var killPoint :
                     List.of(
-                            Map.entry(CopyStage.DISKS, 0),
-                            Map.entry(CopyStage.DISKS, 100),
-                            Map.entry(CopyStage.MEMORY, 0),
-                            Map.entry(CopyStage.MEMORY, 100),
-                            Map.entry(CopyStage.LOCKSTEP, 0),
-                            Map.entry(CopyStage.LOCKSTEP, 50))) {
-                var second = lab.right(epoch);
-                var at =
-                        get(
+                            Map.entry(SyncStage.DISKS, 0),
+                            Map.entry(SyncStage.DISKS, 100),
+                            Map.entry(SyncStage.MEMORY, 0),
+                            Map.entry(SyncStage.MEMORY, 100),
+                            Map.entry(SyncStage.LOCKSTEP, 0),
+                            Map.entry(SyncStage.LOCKSTEP, 50))) {
+                var secondaryRunRight = lab.runRight(epoch);
+                var address =
+                        awaitResult(
                                 lab.b
                                         .hypervisor()
                                         .pairs()
                                         .prepareSecondary(
-                                                second,
-                                                lab.right(1),
+                                                secondaryRunRight,
+                                                lab.runRight(1),
                                                 PairPurpose.LOCKSTEP,
                                                 lab.spec(),
-                                                Past.RAN));
+                                                DiskHistory.HAS_RUN));
                 var qemu = lab.qemu(lab.b, epoch);
-                var raised =
+                var sync =
                         lab.a
                                 .hypervisor()
                                 .pairs()
-                                .raise(
-                                        lab.right(1),
-                                        second,
-                                        at,
+                                .sync(
+                                        lab.runRight(1),
+                                        secondaryRunRight,
+                                        address,
                                         (stage, percent) -> {
                                             // The first percent that is told need not be 0.
-                                            if (stage == moment.getKey()
-                                                    && percent >= moment.getValue()) {
+                                            if (stage == killPoint.getKey()
+                                                    && percent >= killPoint.getValue()) {
                                                 qemu.destroyForcibly();
                                                 qemu.onExit().join();
                                             }
                                         });
-                var begun = System.nanoTime();
-                assertThatThrownBy(() -> get(raised))
+                var startNanos = System.nanoTime();
+                assertThatThrownBy(() -> awaitResult(sync))
                         .isInstanceOf(HypervisorException.class)
                         .satisfies(e ->
-                                System.out.println("measured: " + moment + ": " + e.getMessage()))
+                                System.out.println("measured: " + killPoint + ": " + e.getMessage()))
                         .hasMessageContaining("keeps running standalone");
-                report("failed raise", begun);
-                assertPlain(lab.a, 1);
-                disk.awaitMore(10);
+                printTiming("failed raise", startNanos);
+                assertStandalone(lab.a, 1);
+                diskClient.awaitReplies(10);
                 epoch++;
             }
-            System.out.println("measured: longest " + disk.longestMillis());
-            lab.raise(lab.a, 1, lab.b, epoch);
-            disk.awaitMore(10);
+            System.out.println("measured: longest " + diskClient.getAndResetMaxLatencyMillis());
+            lab.sync(lab.a, 1, lab.b, epoch);
+            diskClient.awaitReplies(10);
             // A pair that somebody wants to end while nothing is wrong with it.
-            get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(epoch)));
-            assertPlain(lab.a, 1);
-            disk.awaitMore(10);
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(epoch)));
+            assertStandalone(lab.a, 1);
+            diskClient.awaitReplies(10);
         }
         assertThat(lab.a.events).isEmpty();
     }
 
     @Test
-    void aSecondThatWasNeverInLockstepDoesNotTakeOver() throws Exception {
+    void secondaryThatNeverReachedLockstepCannotTakeOver() throws Exception {
         lab.start(lab.a, 1);
-        get(
+        awaitResult(
                 lab.b
                         .hypervisor()
                         .pairs()
                         .prepareSecondary(
-                                lab.right(2),
-                                lab.right(1),
+                                lab.runRight(2),
+                                lab.runRight(1),
                                 PairPurpose.LOCKSTEP,
                                 lab.spec(),
-                                Past.RAN));
-        var seen =
+                                DiskHistory.HAS_RUN));
+        var lockstepReached =
                 lab.b
                         .hypervisor()
                         .pairs()
-                        .inLockstep(lab.right(2), lab.right(1))
+                        .awaitLockstep(lab.runRight(2), lab.runRight(1))
                         .toCompletableFuture();
-        assertThatThrownBy(() -> get(lab.b.hypervisor().pairs().goSolo(lab.right(2), lab.right(1))))
+        assertThatThrownBy(() -> awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1))))
                 .isInstanceOf(HypervisorException.class)
                 .hasMessageContaining("never in lockstep");
-        assertThat(seen).isNotDone();
-        get(
+        assertThat(lockstepReached).isNotDone();
+        awaitResult(
                 lab.b
                         .hypervisor()
                         .replicas()
-                        .stop(lab.right(2).vm(), lab.right(2).epoch(), StopMode.KILL));
+                        .stop(lab.runRight(2).vm(), lab.runRight(2).epoch(), StopMode.KILL));
         assertThatThrownBy(() ->
-                        get(
+                        awaitResult(
                                 lab.b
                                         .hypervisor()
                                         .replicas()
-                                        .start(lab.right(3), lab.spec(), Past.RAN)))
+                                        .start(lab.runRight(3), lab.spec(), DiskHistory.HAS_RUN)))
                 .isInstanceOf(HypervisorException.class)
                 .hasMessageContaining("are incomplete");
-        assertThat(seen).isCompletedExceptionally();
+        assertThat(lockstepReached).isCompletedExceptionally();
     }
 
     @Test
-    void newProcessesOfBothNodesAdoptThePair() throws Exception {
+    void pairIsReattachedAfterBothNodesRestart() throws Exception {
         lab.start(lab.a, 1);
-        try (var disk = new Chatter(lab.guestAddress(), 8)) {
-            var at = lab.raise(lab.a, 1, lab.b, 2);
-            assertThat(at).isNotEmpty();
-            disk.awaitMore(10);
-            awaitFollowing();
-            awaitFigures();
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            var timings = lab.sync(lab.a, 1, lab.b, 2);
+            assertThat(timings).isNotEmpty();
+            diskClient.awaitReplies(10);
+            awaitSecondaryInLockstep();
+            awaitStatistics();
             lab.a.reopen();
             lab.b.reopen();
-            assertThat(get(lab.a.hypervisor().replicas().adopt()).getFirst().pairRole())
-                    .isEqualTo(new PairRole.Primary(lab.right(2)));
-            assertThat(get(lab.b.hypervisor().replicas().adopt()).getFirst().pairRole())
-                    .isEqualTo(new PairRole.Secondary(lab.right(1)));
+            assertThat(awaitResult(lab.a.hypervisor().replicas().reattach()).getFirst().pairRole())
+                    .isEqualTo(new PairRole.Primary(lab.runRight(2)));
+            assertThat(awaitResult(lab.b.hypervisor().replicas().reattach()).getFirst().pairRole())
+                    .isEqualTo(new PairRole.Secondary(lab.runRight(1)));
             // The processes that saw it are gone.
-            awaitFollowing();
-            disk.awaitMore(10);
+            awaitSecondaryInLockstep();
+            diskClient.awaitReplies(10);
             lab.qemu(lab.a, 1).destroyForcibly();
-            await(lab.b, ReplicaEvent.PartnerLost.class);
-            get(lab.b.hypervisor().pairs().goSolo(lab.right(2), lab.right(1)));
-            disk.awaitMore(10);
-            assertPlain(lab.b, 2);
+            awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
+            awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1)));
+            diskClient.awaitReplies(10);
+            assertStandalone(lab.b, 2);
         }
     }
 
     @Test
-    void aRaiseThatTheNodesEndCutShortIsUndone() throws Exception {
+    void syncInterruptedByNodeRestartIsRolledBack() throws Exception {
         lab.start(lab.a, 1);
-        try (var disk = new Chatter(lab.guestAddress(), 8)) {
-            var copied = new CompletableFuture<Void>();
-            var at =
-                    get(
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            var disksCopied = new CompletableFuture<Void>();
+            var address =
+                    awaitResult(
                             lab.b
                                     .hypervisor()
                                     .pairs()
                                     .prepareSecondary(
-                                            lab.right(2),
-                                            lab.right(1),
+                                            lab.runRight(2),
+                                            lab.runRight(1),
                                             PairPurpose.LOCKSTEP,
                                             lab.spec(),
-                                            Past.RAN));
-            var gone = lab.a.hypervisor();
-            gone.pairs()
-                    .raise(
-                            lab.right(1),
-                            lab.right(2),
-                            at,
+                                            DiskHistory.HAS_RUN));
+            var oldHypervisor = lab.a.hypervisor();
+            oldHypervisor.pairs()
+                    .sync(
+                            lab.runRight(1),
+                            lab.runRight(2),
+                            address,
                             (stage, _) -> {
-                                if (stage == CopyStage.MEMORY) {
-                                    copied.complete(null);
+                                if (stage == SyncStage.MEMORY) {
+                                    disksCopied.complete(null);
                                     // As if its process had died here.
                                     new CompletableFuture<Void>()
                                             .orTimeout(5, TimeUnit.SECONDS)
                                             .join();
                                 }
                             });
-            copied.get(60, TimeUnit.SECONDS);
+            disksCopied.get(60, TimeUnit.SECONDS);
             lab.a.reopen();
-            get(lab.a.hypervisor().replicas().adopt());
-            for (var end = System.nanoTime() + SOON.toNanos();
-                    !(lab.a.hypervisor().replicas().running().getFirst().pairRole()
+            awaitResult(lab.a.hypervisor().replicas().reattach());
+            for (var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
+                    !(lab.a.hypervisor().replicas().runningReplicas().getFirst().pairRole()
                             instanceof PairRole.Alone);
                     Thread.sleep(20)) {
-                assertThat(System.nanoTime()).isLessThan(end);
+                assertThat(System.nanoTime()).isLessThan(deadlineNanos);
             }
-            assertPlain(lab.a, 1);
-            disk.awaitMore(10);
+            assertStandalone(lab.a, 1);
+            diskClient.awaitReplies(10);
             // What was on its way to that one may still arrive there.
             assertThatThrownBy(() ->
-                            get(
+                            awaitResult(
                                     lab.a
                                             .hypervisor()
                                             .pairs()
-                                            .raise(lab.right(1), lab.right(2), at, (_, _) -> {})))
+                                            .sync(lab.runRight(1), lab.runRight(2), address, (_, _) -> {})))
                     .hasMessageContaining("already ended");
         }
     }
 
     /** A guest that writes to its disk, on both servers by now. */
-    private Chatter writingInLockstep() throws Exception {
+    private SequenceCheckingClient startWritingInLockstep() throws Exception {
         lab.start(lab.a, 1);
-        var disk = new Chatter(lab.guestAddress(), 8);
+        var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8);
         try {
-            lab.raise(lab.a, 1, lab.b, 2);
-            disk.awaitMore(20);
-            awaitFollowing();
-            return disk;
+            lab.sync(lab.a, 1, lab.b, 2);
+            diskClient.awaitReplies(20);
+            awaitSecondaryInLockstep();
+            return diskClient;
         } catch (Exception | Error e) {
-            disk.close();
+            diskClient.close();
             throw e;
         }
     }
 
     @Test
-    void eitherLegIsTheDiskAfterBothAreLost() throws Exception {
-        long acknowledged;
-        try (var disk = writingInLockstep()) {
+    void bothDisksKeepWritesWhenBothReplicasDie() throws Exception {
+        long acknowledgedWrites;
+        try (var diskClient = startWritingInLockstep()) {
             PairLab.signal(lab.qemu(lab.b, 2), "STOP");
             PairLab.signal(lab.qemu(lab.a, 1), "STOP");
-            acknowledged = disk.total();
+            acknowledgedWrites = diskClient.lastSequenceNumber();
             lab.qemu(lab.b, 2).destroyForcibly();
             lab.qemu(lab.a, 1).destroyForcibly();
         }
-        eitherLegHas(acknowledged);
+        assertBothCopiesContain(acknowledgedWrites);
     }
 
     /** Once both QEMUs have ended. */
-    private void eitherLegHas(long acknowledged) throws Exception {
-        await(lab.a, ReplicaEvent.Ended.class);
-        await(lab.b, ReplicaEvent.Ended.class);
+    private void assertBothCopiesContain(long acknowledgedWrites) throws Exception {
+        awaitEvent(lab.a, ReplicaEvent.Exited.class);
+        awaitEvent(lab.b, ReplicaEvent.Exited.class);
         lab.start(lab.b, 3);
-        assertThat(lab.records()).isBetween(acknowledged, acknowledged + 1);
-        get(
+        assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
+        awaitResult(
                 lab.b
                         .hypervisor()
                         .replicas()
-                        .stop(lab.right(3).vm(), lab.right(3).epoch(), StopMode.KILL));
+                        .stop(lab.runRight(3).vm(), lab.runRight(3).epoch(), StopMode.KILL));
         lab.start(lab.a, 4);
-        assertThat(lab.records()).isBetween(acknowledged, acknowledged + 1);
+        assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
     }
 
     /** QEMU cuts none when one is not there, as at a takeover's second try. */
     @Test
-    void aConnectionThatIsGoneKeepsNoOtherFromBeingCut() throws Exception {
+    void missingConnectionDoesNotPreventYankingOthers() throws Exception {
         lab.start(lab.a, 1);
-        lab.raise(lab.a, 1, lab.b, 2);
+        lab.sync(lab.a, 1, lab.b, 2);
         lab.qmp(lab.b, 2).yankMigration(List.of("gone"));
-        await(lab.b, ReplicaEvent.PartnerLost.class);
+        awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
     }
 
     /** Both live and have lost each other; the second one has taken over and is heard by nobody. */
-    private void partWhileBothLive() throws Exception {
+    private void disconnectPair() throws Exception {
         lab.qmp(lab.b, 2).yank(connection -> connection.path("type").asText().equals("migration"));
-        await(lab.a, ReplicaEvent.PartnerLost.class);
-        await(lab.b, ReplicaEvent.PartnerLost.class);
-        Awaitility.await().atMost(SOON).until(() -> lab.qmp(lab.b, 2).status().equals("paused"));
+        awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
+        awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
+        Awaitility.await().atMost(TIMEOUT).until(() -> lab.qmp(lab.b, 2).status().equals("paused"));
     }
 
     @Test
-    void aSecondThatTookOverAndIsNotPickedCostsNothing() throws Exception {
-        try (var disk = writingInLockstep()) {
-            partWhileBothLive();
-            get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
-            get(
+    void primaryCanContinueAfterSecondaryPreparedToTakeOver() throws Exception {
+        try (var diskClient = startWritingInLockstep()) {
+            disconnectPair();
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+            awaitResult(
                     lab.b
                             .hypervisor()
                             .replicas()
-                            .stop(lab.right(2).vm(), lab.right(2).epoch(), StopMode.KILL));
-            disk.awaitMore(20);
-            assertPlain(lab.a, 1);
+                            .stop(lab.runRight(2).vm(), lab.runRight(2).epoch(), StopMode.KILL));
+            diskClient.awaitReplies(20);
+            assertStandalone(lab.a, 1);
 
-            lab.raise(lab.a, 1, lab.b, 3);
-            disk.awaitMore(10);
-            get(lab.b.hypervisor().pairs().inLockstep(lab.right(3), lab.right(1)));
+            lab.sync(lab.a, 1, lab.b, 3);
+            diskClient.awaitReplies(10);
+            awaitResult(lab.b.hypervisor().pairs().awaitLockstep(lab.runRight(3), lab.runRight(1)));
             lab.qemu(lab.a, 1).destroyForcibly();
-            await(lab.b, ReplicaEvent.PartnerLost.class);
-            get(lab.b.hypervisor().pairs().goSolo(lab.right(3), lab.right(1)));
-            disk.awaitMore(10);
-            var acknowledged = disk.total();
-            assertThat(lab.records()).isBetween(acknowledged, disk.total() + 1);
+            awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
+            awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(3), lab.runRight(1)));
+            diskClient.awaitReplies(10);
+            var acknowledgedWrites = diskClient.lastSequenceNumber();
+            assertThat(lab.recordCount()).isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
     }
 
     @Test
-    void eitherLegIsTheDiskWhenBothDieBeforeOneIsPicked() throws Exception {
-        long acknowledged;
-        try (var disk = writingInLockstep()) {
-            partWhileBothLive();
-            acknowledged = disk.total();
+    void bothDisksKeepWritesWhenReplicasDisconnectAndThenDie() throws Exception {
+        long acknowledgedWrites;
+        try (var diskClient = startWritingInLockstep()) {
+            disconnectPair();
+            acknowledgedWrites = diskClient.lastSequenceNumber();
             lab.qemu(lab.b, 2).destroyForcibly();
             lab.qemu(lab.a, 1).destroyForcibly();
         }
-        eitherLegHas(acknowledged);
+        assertBothCopiesContain(acknowledgedWrites);
     }
 
     /**
      * Returns what stalls. Nothing is on its way there any more: QEMU itself would wait for that,
      * and notice no loss.
      */
-    private ProcessHandle loseWhileTheSecondsDiskStalls() throws Exception {
+    private ProcessHandle killPrimaryWithStalledSecondaryDisk() throws Exception {
         PairLab.signal(lab.qemu(lab.a, 1), "STOP");
-        var storage = lab.program(lab.b, 2, ReplicaFiles.Role.STORAGE);
-        var done = Path.of("/proc/" + storage.pid() + "/io");
-        var before = new AtomicReference<>("");
+        var storageDaemon = lab.replicaProcess(lab.b, 2, ReplicaFiles.Role.STORAGE);
+        var ioStatsFile = Path.of("/proc/" + storageDaemon.pid() + "/io");
+        var previousStats = new AtomicReference<>("");
         Awaitility.await()
-                .atMost(SOON)
+                .atMost(TIMEOUT)
                 .pollInterval(Duration.ofMillis(200))
                 .until(() -> {
-                    var now = Files.readString(done);
-                    return before.getAndSet(now).equals(now);
+                    var currentStats = Files.readString(ioStatsFile);
+                    return previousStats.getAndSet(currentStats).equals(currentStats);
                 });
-        PairLab.signal(storage, "STOP");
+        PairLab.signal(storageDaemon, "STOP");
         lab.qemu(lab.a, 1).destroyForcibly();
-        return storage;
+        return storageDaemon;
     }
 
     @Test
     @Tag("smoke")
-    void aStartAfterADeathDuringTheTakeoverFindsTheNewestBytes() throws Exception {
-        long acknowledged;
-        try (var disk = writingInLockstep()) {
+    void restartAfterCrashDuringTakeoverKeepsLatestWrites() throws Exception {
+        long acknowledgedWrites;
+        try (var diskClient = startWritingInLockstep()) {
             // Its newest bytes cannot be written back.
-            loseWhileTheSecondsDiskStalls();
-            await(lab.b, ReplicaEvent.PartnerLost.class);
-            Awaitility.await().atMost(SOON).until(() -> mark().contains("OVERLAID"));
-            acknowledged = disk.total();
+            killPrimaryWithStalledSecondaryDisk();
+            awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
+            Awaitility.await().atMost(TIMEOUT).until(() -> readOverlayMarker().contains("OVERLAID"));
+            acknowledgedWrites = diskClient.lastSequenceNumber();
             lab.qemu(lab.b, 2).destroyForcibly();
         }
-        await(lab.b, ReplicaEvent.Ended.class);
+        awaitEvent(lab.b, ReplicaEvent.Exited.class);
         lab.start(lab.b, 3);
-        assertThat(lab.records()).isBetween(acknowledged, acknowledged + 1);
+        assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
         assertThat(lab.b.settings.disksDir().resolve("legs/web").toFile().list())
                 .containsExactlyInAnyOrder("root.raw", "filled.json", "since.json", "flushes");
     }
 
     /** What the guest writes after the takeover is newer than what the overlays hold. */
     @Test
-    void aStartAfterADeathRightAfterTheTakeoverFindsTheNewestBytes() throws Exception {
-        long acknowledged;
-        try (var disk = writingInLockstep()) {
+    void crashRightAfterTakeoverLosesNoWrites() throws Exception {
+        long acknowledgedWrites;
+        try (var diskClient = startWritingInLockstep()) {
             lab.qemu(lab.a, 1).destroyForcibly();
-            await(lab.b, ReplicaEvent.PartnerLost.class);
-            var before = disk.answered();
-            var solo = lab.b.hypervisor().pairs().goSolo(lab.right(2), lab.right(1));
-            for (var end = System.nanoTime() + SOON.toNanos();
-                    disk.answered() < before + 2;
+            awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
+            var initialCount = diskClient.replyCount();
+            var takeover = lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1));
+            for (var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
+                    diskClient.replyCount() < initialCount + 2;
                     Thread.sleep(0, 100_000)) {
-                disk.check();
-                assertThat(System.nanoTime()).isLessThan(end);
+                diskClient.assertNoFailure();
+                assertThat(System.nanoTime()).isLessThan(deadlineNanos);
             }
             // The guest is heard again: from here on no start may go back to the overlays.
-            var marked = lab.b.settings.disksDir().resolve("legs/web/mark.json").toFile().exists();
+            var markerExists = lab.b.settings.disksDir().resolve("legs/web/mark.json").toFile().exists();
             System.out.println(
                     "measured: heard again, "
-                            + (solo.toCompletableFuture().isDone() ? "solo" : "not yet solo"));
-            assertThat(marked).isFalse();
+                            + (takeover.toCompletableFuture().isDone() ? "solo" : "not yet solo"));
+            assertThat(markerExists).isFalse();
             PairLab.signal(lab.qemu(lab.b, 2), "STOP");
-            acknowledged = disk.total();
+            acknowledgedWrites = diskClient.lastSequenceNumber();
             lab.qemu(lab.b, 2).destroyForcibly();
         }
-        await(lab.b, ReplicaEvent.Ended.class);
+        awaitEvent(lab.b, ReplicaEvent.Exited.class);
         lab.start(lab.b, 3);
-        assertThat(lab.records()).isBetween(acknowledged, acknowledged + 1);
+        assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
         assertThat(lab.b.settings.disksDir().resolve("legs/web").toFile().list())
                 .containsExactlyInAnyOrder("root.raw", "filled.json", "since.json", "flushes");
     }
 
     /** The newest bytes are in memory and in files that go with the process, until it is over. */
     @Test
-    void aDiskThatStallsDuringTheTakeoverHoldsItUpAndLosesNothing() throws Exception {
-        try (var disk = writingInLockstep()) {
-            var storage = loseWhileTheSecondsDiskStalls();
-            await(lab.b, ReplicaEvent.PartnerLost.class);
-            var before = disk.answered();
-            var solo =
+    void diskStallDelaysTakeoverWithoutDataLoss() throws Exception {
+        try (var diskClient = startWritingInLockstep()) {
+            var storageDaemon = killPrimaryWithStalledSecondaryDisk();
+            awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
+            var initialCount = diskClient.replyCount();
+            var takeover =
                     lab.b
                             .hypervisor()
                             .pairs()
-                            .goSolo(lab.right(2), lab.right(1))
+                            .goSolo(lab.runRight(2), lab.runRight(1))
                             .toCompletableFuture();
             Thread.sleep(3000);
-            assertThat(solo).isNotDone();
-            assertThat(disk.answered()).isBetween(before, before + 1);
-            assertThat(nice(lab.qemu(lab.b, 2))).as("while its clients wait").isNegative();
-            assertThat(nice(storage)).as("as it waits for its disk").isNegative();
-            PairLab.signal(storage, "CONT");
-            report("takeover on a disk that stalled for 3 s", get(solo));
-            disk.awaitMore(10);
-            assertPlain(lab.b, 2);
-            assertThat(nice(lab.qemu(lab.b, 2))).isZero();
-            assertThat(nice(storage)).isZero();
-            var acknowledged = disk.total();
-            assertThat(lab.records()).isBetween(acknowledged, disk.total() + 1);
+            assertThat(takeover).isNotDone();
+            assertThat(diskClient.replyCount()).isBetween(initialCount, initialCount + 1);
+            assertThat(niceValue(lab.qemu(lab.b, 2))).as("while its clients wait").isNegative();
+            assertThat(niceValue(storageDaemon)).as("as it waits for its disk").isNegative();
+            PairLab.signal(storageDaemon, "CONT");
+            printTiming("takeover on a disk that stalled for 3 s", awaitResult(takeover));
+            diskClient.awaitReplies(10);
+            assertStandalone(lab.b, 2);
+            assertThat(niceValue(lab.qemu(lab.b, 2))).isZero();
+            assertThat(niceValue(storageDaemon)).isZero();
+            var acknowledgedWrites = diskClient.lastSequenceNumber();
+            assertThat(lab.recordCount()).isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
     }
 
@@ -576,242 +576,242 @@ class RealPairTest {
      * Its disks hold newer bytes than the overlays by then, which must not be written over them.
      */
     @Test
-    void aTakeoverThatFailsHalfWayIsTakenUpThere() throws Exception {
-        try (var disk = writingInLockstep()) {
-            try (var _ = lab.withoutBridge()) {
+    void retriedTakeoverResumesWhereItFailed() throws Exception {
+        try (var diskClient = startWritingInLockstep()) {
+            try (var _ = lab.hideBridge()) {
                 lab.qemu(lab.a, 1).destroyForcibly();
-                await(lab.b, ReplicaEvent.PartnerLost.class);
+                awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
                 var qmp = lab.qmp(lab.b, 2);
                 Awaitility.await()
-                        .atMost(SOON)
-                        .until(() -> PairQmp.isWrittenBack(qmp.nodes(), 0) && mark().isEmpty());
+                        .atMost(TIMEOUT)
+                        .until(() -> PairQmp.areOverlaysMerged(qmp.nodes(), 0) && readOverlayMarker().isEmpty());
                 assertThatThrownBy(() ->
-                                get(lab.b.hypervisor().pairs().goSolo(lab.right(2), lab.right(1))))
+                                awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1))))
                         .hasMessageContaining(lab.a.bridge);
                 assertThat(qmp.status()).isEqualTo("paused");
             }
-            get(lab.b.hypervisor().pairs().goSolo(lab.right(2), lab.right(1)));
-            disk.awaitMore(10);
-            assertPlain(lab.b, 2);
-            assertThat(mark()).isEmpty();
-            var acknowledged = disk.total();
-            assertThat(lab.records()).isBetween(acknowledged, disk.total() + 1);
+            awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1)));
+            diskClient.awaitReplies(10);
+            assertStandalone(lab.b, 2);
+            assertThat(readOverlayMarker()).isEmpty();
+            var acknowledgedWrites = diskClient.lastSequenceNumber();
+            assertThat(lab.recordCount()).isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
     }
 
-    private String mark() throws IOException {
-        var mark = lab.b.settings.disksDir().resolve("legs/web/mark.json");
-        return Files.exists(mark) ? Files.readString(mark) : "";
+    private String readOverlayMarker() throws IOException {
+        var markerFile = lab.b.settings.disksDir().resolve("legs/web/mark.json");
+        return Files.exists(markerFile) ? Files.readString(markerFile) : "";
     }
 
     /** Its guest is let go, and goes on until it needs that disk, which here is at once. */
     @Test
-    void aDiskThatFailsDuringTheTakeoverLosesNothing() throws Exception {
-        long acknowledged;
-        try (var disk = writingInLockstep()) {
-            assertThat(unflushedNodes()).containsExactlyInAnyOrder("active0-file", "hidden0-file");
+    void diskFailureDuringTakeoverLosesNoData() throws Exception {
+        long acknowledgedWrites;
+        try (var diskClient = startWritingInLockstep()) {
+            assertThat(blockNodesThatIgnoreFlushes()).containsExactlyInAnyOrder("active0-file", "hidden0-file");
             PairLab.signal(lab.qemu(lab.a, 1), "STOP");
-            lab.program(lab.b, 2, ReplicaFiles.Role.STORAGE).destroyForcibly();
+            lab.replicaProcess(lab.b, 2, ReplicaFiles.Role.STORAGE).destroyForcibly();
             lab.qemu(lab.a, 1).destroyForcibly();
-            await(lab.b, ReplicaEvent.DiskFailed.class);
-            var solo =
+            awaitEvent(lab.b, ReplicaEvent.DiskFailed.class);
+            var takeover =
                     lab.b
                             .hypervisor()
                             .pairs()
-                            .goSolo(lab.right(2), lab.right(1))
+                            .goSolo(lab.runRight(2), lab.runRight(1))
                             .toCompletableFuture();
             Awaitility.await()
-                    .atMost(SOON)
+                    .atMost(TIMEOUT)
                     .until(() -> lab.qmp(lab.b, 2).status(), status -> !status.equals("paused"));
-            assertThat(solo).isNotDone();
-            assertThat(mark()).contains("OVERLAID");
-            assertThat(unflushedNodes()).as("the guest now runs on its overlays").isEmpty();
-            acknowledged = disk.total();
-            get(
+            assertThat(takeover).isNotDone();
+            assertThat(readOverlayMarker()).contains("OVERLAID");
+            assertThat(blockNodesThatIgnoreFlushes()).as("the guest now runs on its overlays").isEmpty();
+            acknowledgedWrites = diskClient.lastSequenceNumber();
+            awaitResult(
                     lab.b
                             .hypervisor()
                             .replicas()
-                            .stop(lab.right(2).vm(), lab.right(2).epoch(), StopMode.KILL));
-            assertThatThrownBy(() -> get(solo)).hasMessageContaining("writes are preserved");
+                            .stop(lab.runRight(2).vm(), lab.runRight(2).epoch(), StopMode.KILL));
+            assertThatThrownBy(() -> awaitResult(takeover)).hasMessageContaining("writes are preserved");
         }
         lab.start(lab.b, 3);
-        assertThat(lab.records()).isGreaterThanOrEqualTo(acknowledged);
+        assertThat(lab.recordCount()).isGreaterThanOrEqualTo(acknowledgedWrites);
     }
 
-    private List<String> unflushedNodes() {
+    private List<String> blockNodesThatIgnoreFlushes() {
         return lab.qmp(lab.b, 2)
                 .run("query-named-block-nodes")
                 .valueStream()
-                .filter(node -> node.at("/cache/no-flush").asBoolean())
-                .map(node -> node.path("node-name").asText())
+                .filter(blockNode -> blockNode.at("/cache/no-flush").asBoolean())
+                .map(blockNode -> blockNode.path("node-name").asText())
                 .toList();
     }
 
-    private static int nice(ProcessHandle process) {
-        var told = Tool.run(SOON, List.of("ps", "-o", "ni=", "-p", Long.toString(process.pid())));
-        return Integer.parseInt(told.output().strip());
+    private static int niceValue(ProcessHandle process) {
+        var result = Tool.run(TIMEOUT, List.of("ps", "-o", "ni=", "-p", Long.toString(process.pid())));
+        return Integer.parseInt(result.output().strip());
     }
 
     /** By QEMU's own word: what is told of it comes from here. */
     @Test
-    void theDelayBetweenCheckpointsBecomesWhatItMayBe() throws Exception {
+    void checkpointDelayIsAdjustedToConfiguredBounds() throws Exception {
         lab.close();
-        var usual = PairSettings.DEFAULT;
-        var shortest = usual.checkpointDelay().multipliedBy(2);
+        var defaults = PairSettings.DEFAULT;
+        var minDelay = defaults.checkpointDelay().multipliedBy(2);
         lab =
                 new PairLab(
-                        PairSettings.with(
-                                usual.checkpointDelay(),
-                                new CheckpointPace.Bounds(shortest, shortest.multipliedBy(2)),
-                                usual.latencyBudget(),
-                                usual.mirrorSilence(),
-                                usual.proofs()));
+                        PairSettings.of(
+                                defaults.checkpointDelay(),
+                                new CheckpointDelayPolicy.Bounds(minDelay, minDelay.multipliedBy(2)),
+                                defaults.latencyBudget(),
+                                defaults.mirrorTimeout(),
+                                defaults.selfTestResultsDir()));
         lab.start(lab.a, 1);
-        lab.raise(lab.a, 1, lab.b, 2);
-        for (var end = System.nanoTime() + SOON.toNanos();
+        lab.sync(lab.a, 1, lab.b, 2);
+        for (var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
                 lab.qmp(lab.a, 1)
                                 .run("query-migrate-parameters")
                                 .path("x-checkpoint-delay")
                                 .asLong()
-                        < shortest.toMillis();
+                        < minDelay.toMillis();
                 Thread.sleep(50)) {
-            assertThat(System.nanoTime()).isLessThan(end);
+            assertThat(System.nanoTime()).isLessThan(deadlineNanos);
         }
     }
 
     /** What the raise was good for costs something, and that is told. */
-    private void awaitFigures() throws Exception {
-        for (var end = System.nanoTime() + SOON.toNanos();
-                lab.a.hypervisor().look().lockstep().stream()
-                        .noneMatch(told ->
-                                told.checkpoints() > 0
-                                        && told.sentBytes().isPresent()
-                                        && told.bytesPerCheckpoint()
+    private void awaitStatistics() throws Exception {
+        for (var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
+                lab.a.hypervisor().inspector().lockstepStatistics().stream()
+                        .noneMatch(statistics ->
+                                statistics.checkpoints() > 0
+                                        && statistics.sentBytes().isPresent()
+                                        && statistics.bytesPerCheckpoint()
                                                 .filter(bytes -> bytes > 0)
                                                 .isPresent());
                 Thread.sleep(50)) {
-            assertThat(System.nanoTime()).isLessThan(end);
+            assertThat(System.nanoTime()).isLessThan(deadlineNanos);
         }
-        System.out.println("measured: " + lab.a.hypervisor().look().lockstep());
+        System.out.println("measured: " + lab.a.hypervisor().inspector().lockstepStatistics());
     }
 
     /** The second notices a moment after the first. */
-    private void awaitFollowing() throws Exception {
-        var right = lab.right(2);
-        var begun = System.nanoTime();
+    private void awaitSecondaryInLockstep() throws Exception {
+        var runRight = lab.runRight(2);
+        var startNanos = System.nanoTime();
         lab.b
                 .hypervisor()
                 .pairs()
-                .inLockstep(right, lab.right(1))
+                .awaitLockstep(runRight, lab.runRight(1))
                 .toCompletableFuture()
-                .get(SOON.toSeconds(), TimeUnit.SECONDS);
-        report("lockstep seen by the second", begun);
-        var files = ReplicaFiles.of(lab.b.settings.runDir(), right.vm(), right.epoch());
+                .get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+        printTiming("lockstep seen by the second", startNanos);
+        var files = ReplicaFiles.of(lab.b.settings.runDir(), runRight.vm(), runRight.epoch());
         assertThat(PairState.read(files).orElseThrow().isLockstep()).isTrue();
-        assertThat(new LegFiles(lab.b.settings).isFilling(right.vm(), right.epoch())).isFalse();
+        assertThat(new DiskCopyFiles(lab.b.settings).isSyncing(runRight.vm(), runRight.epoch())).isFalse();
     }
 
     @Test
-    void aSilentPartnerClosesTheOutputUntilThePairIsOver() throws Exception {
+    void primaryBlocksOutputFromMissedHeartbeatsUntilItRunsAlone() throws Exception {
         lab.start(lab.a, 1);
-        try (var memory = new Chatter(lab.guestAddress(), 7)) {
-            lab.raise(lab.a, 1, lab.b, 2);
-            memory.awaitMore(10);
-            lab.a.hypervisor().pairs().partnerSilent(lab.right(1));
+        try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7)) {
+            lab.sync(lab.a, 1, lab.b, 2);
+            memoryClient.awaitReplies(10);
+            lab.a.hypervisor().pairs().onPeerSilent(lab.runRight(1));
             // What was under way is answered yet.
             Awaitility.await()
-                    .atMost(SOON)
+                    .atMost(TIMEOUT)
                     .until(() -> {
-                        var before = memory.answered();
+                        var initialCount = memoryClient.replyCount();
                         Thread.sleep(2000);
-                        return memory.answered() == before;
+                        return memoryClient.replyCount() == initialCount;
                     });
             // The other one does not wait for the journal either.
-            lab.b.hypervisor().pairs().partnerSilent(lab.right(2));
+            lab.b.hypervisor().pairs().onPeerSilent(lab.runRight(2));
             Awaitility.await()
-                    .atMost(SOON)
-                    .until(() -> lab.qmp(lab.b, 2).migration().equals("completed"));
-            get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
-            memory.awaitMore(10);
+                    .atMost(TIMEOUT)
+                    .until(() -> lab.qmp(lab.b, 2).migrationStatus().equals("completed"));
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+            memoryClient.awaitReplies(10);
         }
     }
 
     @Test
-    void aSecondThatHangsIsLetGo() throws Exception {
+    void primaryContinuesAloneWhenSecondaryHangs() throws Exception {
         lab.start(lab.a, 1);
-        try (var memory = new Chatter(lab.guestAddress(), 7);
-                var disk = new Chatter(lab.guestAddress(), 8)) {
-            lab.raise(lab.a, 1, lab.b, 2);
-            memory.awaitMore(10);
-            disk.awaitMore(10);
-            awaitFollowing();
-            var begun = System.nanoTime();
+        try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7);
+                var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            lab.sync(lab.a, 1, lab.b, 2);
+            memoryClient.awaitReplies(10);
+            diskClient.awaitReplies(10);
+            awaitSecondaryInLockstep();
+            var startNanos = System.nanoTime();
             PairLab.signal(lab.qemu(lab.b, 2), "STOP");
-            await(lab.b, ReplicaEvent.Hung.class);
-            report("SIGSTOP of the secondary to Hung", begun);
-            var timings = get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
-            report("solo beside a hanging second", timings);
-            memory.awaitMore(10);
-            disk.awaitMore(10);
-            assertPlain(lab.a, 1);
-            get(
+            awaitEvent(lab.b, ReplicaEvent.Hung.class);
+            printTiming("SIGSTOP of the secondary to Hung", startNanos);
+            var timings = awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+            printTiming("solo beside a hanging second", timings);
+            memoryClient.awaitReplies(10);
+            diskClient.awaitReplies(10);
+            assertStandalone(lab.a, 1);
+            awaitResult(
                     lab.b
                             .hypervisor()
                             .replicas()
-                            .stop(lab.right(2).vm(), lab.right(2).epoch(), StopMode.KILL));
-            lab.raise(lab.a, 1, lab.b, 3);
-            disk.awaitMore(10);
+                            .stop(lab.runRight(2).vm(), lab.runRight(2).epoch(), StopMode.KILL));
+            lab.sync(lab.a, 1, lab.b, 3);
+            diskClient.awaitReplies(10);
         }
     }
 
     @Test
-    void whoseDiskFailedIsTold() throws Exception {
+    void diskFailureIsReportedByAffectedServer() throws Exception {
         lab.start(lab.a, 1);
-        try (var disk = new Chatter(lab.guestAddress(), 8)) {
-            lab.raise(lab.a, 1, lab.b, 2);
-            disk.awaitMore(10);
-            awaitFollowing();
-            lab.program(lab.b, 2, ReplicaFiles.Role.STORAGE).destroyForcibly();
-            assertThat(await(lab.b, ReplicaEvent.DiskFailed.class).disk()).isEqualTo("root");
-            get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
-            get(
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            lab.sync(lab.a, 1, lab.b, 2);
+            diskClient.awaitReplies(10);
+            awaitSecondaryInLockstep();
+            lab.replicaProcess(lab.b, 2, ReplicaFiles.Role.STORAGE).destroyForcibly();
+            assertThat(awaitEvent(lab.b, ReplicaEvent.DiskFailed.class).disk()).isEqualTo("root");
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+            awaitResult(
                     lab.b
                             .hypervisor()
                             .replicas()
-                            .stop(lab.right(2).vm(), lab.right(2).epoch(), StopMode.KILL));
-            disk.awaitMore(10);
-            lab.raise(lab.a, 1, lab.b, 3);
-            disk.awaitMore(10);
-            lab.program(lab.a, 1, ReplicaFiles.Role.STORAGE).destroyForcibly();
-            assertThat(await(lab.a, ReplicaEvent.DiskFailed.class).disk()).isEqualTo("root");
-            get(lab.b.hypervisor().pairs().goSolo(lab.right(3), lab.right(1)));
-            disk.awaitMore(10);
-            assertPlain(lab.b, 3);
+                            .stop(lab.runRight(2).vm(), lab.runRight(2).epoch(), StopMode.KILL));
+            diskClient.awaitReplies(10);
+            lab.sync(lab.a, 1, lab.b, 3);
+            diskClient.awaitReplies(10);
+            lab.replicaProcess(lab.a, 1, ReplicaFiles.Role.STORAGE).destroyForcibly();
+            assertThat(awaitEvent(lab.a, ReplicaEvent.DiskFailed.class).disk()).isEqualTo("root");
+            awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(3), lab.runRight(1)));
+            diskClient.awaitReplies(10);
+            assertStandalone(lab.b, 3);
         }
     }
 
     /** Which has it, and goes on if the guest needs it. */
     @Test
-    void aSectorThatThePrimaryCannotReadIsNoLossOfTheSecond() throws Exception {
+    void unreadableSectorOnPrimaryIsNotReportedAsPeerLoss() throws Exception {
         lab.start(lab.a, 1);
-        lab.raise(lab.a, 1, lab.b, 2);
-        awaitFollowing();
-        BadDisk.loseSector(lab.disks(lab.a, 1), 0, 2);
-        BadDisk.read(lab.qmp(lab.a, 1), 0, 2);
-        assertThat(lab.a.events).noneMatch(ReplicaEvent.PartnerLost.class::isInstance);
+        lab.sync(lab.a, 1, lab.b, 2);
+        awaitSecondaryInLockstep();
+        DiskFaultInjector.failSectorReads(lab.storageQmp(lab.a, 1), 0, 2);
+        DiskFaultInjector.read(lab.qmp(lab.a, 1), 0, 2);
+        assertThat(lab.a.events).noneMatch(ReplicaEvent.PeerLost.class::isInstance);
     }
 
     @Test
-    void cleanLeavesTheLegsOnly() throws Exception {
+    void killAllLeavesOnlyDiskCopies() throws Exception {
         lab.start(lab.a, 1);
-        lab.raise(lab.a, 1, lab.b, 2);
-        awaitFollowing();
+        lab.sync(lab.a, 1, lab.b, 2);
+        awaitSecondaryInLockstep();
         for (var server : List.of(lab.b, lab.a)) {
-            get(server.hypervisor().replicas().clean());
-            assertThat(ReplicaFiles.all(server.settings.runDir())).isEmpty();
-            assertThat(Remains.under(server.settings.runDir())).isEmpty();
-            assertThat(Taps.named(TapNames.of(server.settings).prefix())).isEmpty();
-            assertThat(Tool.run(SOON, List.of("nft", "list", "tables")).output())
+            awaitResult(server.hypervisor().replicas().killAll());
+            assertThat(ReplicaFiles.listAll(server.settings.runDir())).isEmpty();
+            assertThat(ReplicaCleaner.findProcessesUsing(server.settings.runDir())).isEmpty();
+            assertThat(Taps.devicesWithPrefix(TapNames.of(server.settings).prefix())).isEmpty();
+            assertThat(Tool.run(TIMEOUT, List.of("nft", "list", "tables")).output())
                     .doesNotContain(TapNames.of(server.settings).table());
             assertThat(server.settings.disksDir().resolve("legs/web").toFile().list())
                     .contains("root.raw")

@@ -1,16 +1,16 @@
 package dev.belay.qemu;
 
-import static dev.belay.qemu.QemuLab.get;
+import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.model.PairPurpose;
-import dev.belay.qemu.host.Boot;
+import dev.belay.qemu.host.HostBoot;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.PairSettingsBuilder;
 import dev.belay.qemu.pair.PairCommand;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.replica.Remains;
+import dev.belay.qemu.replica.ReplicaCleaner;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,105 +38,105 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(1800)
 class RealPowerCutTest {
     private static final int DATA_MIB = 96;
-    private static final int SCALE = Boolean.getBoolean("belay.deep") ? 5 : 1;
+    private static final int REPETITIONS = Boolean.getBoolean("belay.deep") ? 5 : 1;
 
     @AutoClose
     private final PairLab lab =
             new PairLab(
                     PairSettingsBuilder.builder(PairSettings.DEFAULT)
-                            .peerFlush(Duration.ofMillis(150))
+                            .peerFlushInterval(Duration.ofMillis(150))
                             .build());
 
-    private final List<TestDrive> drives = List.of(TestDrive.under(lab.a), TestDrive.under(lab.b));
+    private final List<SimulatedDrive> drives = List.of(SimulatedDrive.mountFor(lab.a), SimulatedDrive.mountFor(lab.b));
     private final Random random = new Random(48);
     private QemuLab primary = lab.a;
-    private int own = 1;
-    private int other = 2;
+    private int primaryEpoch = 1;
+    private int peerEpoch = 2;
 
     RealPowerCutTest() throws IOException {}
 
     @AfterEach
     void unmount() {
-        drives.forEach(TestDrive::close);
+        drives.forEach(SimulatedDrive::close);
     }
 
     private QemuLab peer() {
         return primary == lab.a ? lab.b : lab.a;
     }
 
-    private void begin(PairPurpose purpose, boolean fastPath) throws Exception {
-        lab.withDataDisk(
+    private void startPair(PairPurpose purpose, boolean fastPath) throws Exception {
+        lab.useDataDisk(
                 PairLab.disk("data").withSizeMiB(DATA_MIB).withFastPath(fastPath), purpose);
         boot();
-        lab.pair(primary, own, peer(), other);
+        lab.establishPair(primary, primaryEpoch, peer(), peerEpoch);
     }
 
     private void boot() throws Exception {
-        lab.start(primary, own);
+        lab.start(primary, primaryEpoch);
         lab.startWriters(DATA_MIB * 256 / 8);
     }
 
     private void cutPower(QemuLab server, int epoch) throws IOException {
-        lab.awaitWrites(primary, own, 50 + random.nextInt(600));
-        var drive = new TestDrive(server);
+        lab.awaitWrites(primary, primaryEpoch, 50 + random.nextInt(600));
+        var drive = new SimulatedDrive(server);
         // First, so that no process reacts to its disk's end.
-        var running = Remains.under(server.settings.runDir());
-        running.forEach(process ->
+        var processes = ReplicaCleaner.findProcessesUsing(server.settings.runDir());
+        processes.forEach(process ->
                 ProcessHandle.of(process.pid()).ifPresent(ProcessHandle::destroyForcibly));
         drive.cutPower();
-        Remains.killAll(running);
+        ReplicaCleaner.killAll(processes);
         drive.powerOn();
         lab.kill(server, epoch);
-        var base = PairLab.file(server, "base.json");
-        if (Files.exists(base)) {
+        var metadataFile = PairLab.diskFile(server, "base.json");
+        if (Files.exists(metadataFile)) {
             Files.writeString(
-                    base, Files.readString(base).replace(Boot.current(), "an earlier boot"));
+                    metadataFile, Files.readString(metadataFile).replace(HostBoot.currentId(), "an earlier boot"));
         }
     }
 
     private void resyncPeer() {
-        get(primary.hypervisor().pairs().goSolo(lab.right(own), lab.right(other)));
-        assertThat(lab.pair(primary, own, peer(), ++other)).contains("KiB that had changed");
+        awaitResult(primary.hypervisor().pairs().goSolo(lab.runRight(primaryEpoch), lab.runRight(peerEpoch)));
+        assertThat(lab.establishPair(primary, primaryEpoch, peer(), ++peerEpoch)).contains("KiB that had changed");
     }
 
-    private boolean areIdentical() throws IOException {
-        lab.inGuest(
+    private boolean areCopiesIdentical() throws IOException {
+        lab.runInGuest(
                 "killall -STOP dd; sync; until grep -q '^ *0 *0$' /sys/block/vdb/inflight && ! ps -o stat,comm | grep -q '^[^T].* dd$'; do killall -STOP dd; done");
-        boolean same =
-                Files.mismatch(PairLab.file(lab.a, "data.raw"), PairLab.file(lab.b, "data.raw"))
+        boolean areIdentical =
+                Files.mismatch(PairLab.diskFile(lab.a, "data.raw"), PairLab.diskFile(lab.b, "data.raw"))
                         < 0;
-        lab.inGuest("killall -CONT dd");
-        return same;
+        lab.runInGuest("killall -CONT dd");
+        return areIdentical;
     }
 
     @ParameterizedTest
     @CsvSource({"MIRROR,false,8", "MIRROR,true,8", "LOCKSTEP,false,2"})
-    void thePeerGetsWhatItLostWithoutAComparison(PairPurpose purpose, boolean fastPath, int cuts)
+    void resyncsIncrementallyAfterPeerLosesPower(PairPurpose purpose, boolean fastPath, int powerCuts)
             throws Exception {
-        begin(purpose, fastPath);
-        for (int cut = 1; cut <= cuts * SCALE; cut++) {
-            cutPower(peer(), other);
+        startPair(purpose, fastPath);
+        for (int cut = 1; cut <= powerCuts * REPETITIONS; cut++) {
+            cutPower(peer(), peerEpoch);
             resyncPeer();
-            assertThat(areIdentical()).as("after cut %d", cut).isTrue();
+            assertThat(areCopiesIdentical()).as("after cut %d", cut).isTrue();
         }
         awaitEmptyBitmaps();
     }
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void theVmsOwnServerIsCompared(boolean fastPath) throws Exception {
-        begin(PairPurpose.MIRROR, fastPath);
-        for (int cut = 1; cut <= SCALE; cut++) {
-            cutPower(primary, own);
+    void comparesDisksAfterPrimaryLosesPower(boolean fastPath) throws Exception {
+        startPair(PairPurpose.MIRROR, fastPath);
+        for (int cut = 1; cut <= REPETITIONS; cut++) {
+            cutPower(primary, primaryEpoch);
             primary = peer();
-            own = ++other;
-            lab.start(primary, own);
+            primaryEpoch = ++peerEpoch;
+            lab.start(primary, primaryEpoch);
             // The writers start afterward, or they would overwrite what the cut left.
-            assertThat(lab.pair(primary, own, peer(), ++other)).startsWith("compared the disks");
+            assertThat(lab.establishPair(primary, primaryEpoch, peer(), ++peerEpoch)).startsWith("compared the disks");
             assertThat(
                             Files.mismatch(
-                                    PairLab.file(lab.a, "data.raw"),
-                                    PairLab.file(lab.b, "data.raw")))
+                                    PairLab.diskFile(lab.a, "data.raw"),
+                                    PairLab.diskFile(lab.b, "data.raw")))
                     .as("after cut %d", cut)
                     .isEqualTo(-1);
             lab.startWriters(DATA_MIB * 256 / 8);
@@ -145,20 +145,20 @@ class RealPowerCutTest {
 
     @ParameterizedTest
     @EnumSource(names = {"MIRROR", "LOCKSTEP"})
-    void aPeerThatWasRolledBackIsCompared(PairPurpose purpose) throws Exception {
-        begin(purpose, false);
+    void comparesDisksAfterPeerStorageIsRolledBack(PairPurpose purpose) throws Exception {
+        startPair(purpose, false);
         var snapshot = new HashMap<Path, byte[]>();
         for (var name : List.of("flushes", "data.raw")) {
-            var file = PairLab.file(peer(), name);
+            var file = PairLab.diskFile(peer(), name);
             snapshot.put(file, Files.readAllBytes(file));
         }
-        var counter = PairLab.file(peer(), "flushes");
+        var flushCounterFile = PairLab.diskFile(peer(), "flushes");
         for (int flush = 0; flush < 6; flush++) {
-            var before = Files.readAllBytes(counter);
+            var previous = Files.readAllBytes(flushCounterFile);
             await().atMost(Duration.ofMinutes(1))
-                    .until(() -> !Arrays.equals(before, Files.readAllBytes(counter)));
+                    .until(() -> !Arrays.equals(previous, Files.readAllBytes(flushCounterFile)));
         }
-        cutPower(peer(), other);
+        cutPower(peer(), peerEpoch);
         // In place, because a snapshot also keeps the inodes.
         for (var file : snapshot.entrySet()) {
             Files.write(
@@ -168,85 +168,85 @@ class RealPowerCutTest {
                     StandardOpenOption.SYNC);
         }
 
-        get(primary.hypervisor().pairs().goSolo(lab.right(own), lab.right(other)));
-        assertThat(lab.pair(primary, own, peer(), ++other)).startsWith("compared the disks");
-        assertThat(areIdentical()).isTrue();
+        awaitResult(primary.hypervisor().pairs().goSolo(lab.runRight(primaryEpoch), lab.runRight(peerEpoch)));
+        assertThat(lab.establishPair(primary, primaryEpoch, peer(), ++peerEpoch)).startsWith("compared the disks");
+        assertThat(areCopiesIdentical()).isTrue();
     }
 
     /** The control. A cut just after a flush loses nothing, so one of several must. */
     @Test
-    void withoutTheBitmapsTheCopiesDiffer() throws Exception {
-        begin(PairPurpose.MIRROR, false);
-        int cuts = 0;
-        while (areIdentical()) {
-            assertThat(++cuts).as("cuts until the copies differ").isLessThan(30);
-            cutPower(peer(), other);
-            var qmp = lab.qmp(primary, own);
-            qmp.bitmaps(quorum())
+    void copiesDifferWhenBitmapsAreCleared() throws Exception {
+        startPair(PairPurpose.MIRROR, false);
+        int powerCuts = 0;
+        while (areCopiesIdentical()) {
+            assertThat(++powerCuts).as("cuts until the copies differ").isLessThan(30);
+            cutPower(peer(), peerEpoch);
+            var qmp = lab.qmp(primary, primaryEpoch);
+            qmp.bitmaps(mirroringBlockNode())
                     .forEach(name ->
                             qmp.run(
                                     "block-dirty-bitmap-clear",
-                                    QmpClient.arguments().put("node", quorum()).put("name", name)));
+                                    QmpClient.arguments().put("node", mirroringBlockNode()).put("name", name)));
             resyncPeer();
         }
-        assertThat(cuts).isPositive();
-        System.out.println("measured: without the bitmaps, the copies differ after cut " + cuts);
+        assertThat(powerCuts).isPositive();
+        System.out.println("measured: without the bitmaps, the copies differ after cut " + powerCuts);
     }
 
     @Test
-    void aPairFromTheLastReleaseGetsItsBitmaps() throws Exception {
-        begin(PairPurpose.MIRROR, false);
-        var qmp = lab.qmp(primary, own);
+    void addsSecondBitmapToVmStartedByPreviousRelease() throws Exception {
+        startPair(PairPurpose.MIRROR, false);
+        var qmp = lab.qmp(primary, primaryEpoch);
         qmp.run(
                 "block-dirty-bitmap-remove",
-                QmpClient.arguments().put("node", quorum()).put("name", "recent1"));
-        await().atMost(Duration.ofMinutes(1)).until(() -> qmp.bitmaps(quorum()).size() == 2);
-        cutPower(peer(), other);
+                QmpClient.arguments().put("node", mirroringBlockNode()).put("name", "recent1"));
+        await().atMost(Duration.ofMinutes(1)).until(() -> qmp.bitmaps(mirroringBlockNode()).size() == 2);
+        cutPower(peer(), peerEpoch);
         resyncPeer();
-        assertThat(areIdentical()).isTrue();
+        assertThat(areCopiesIdentical()).isTrue();
     }
 
     @Test
-    void aPeerWithoutAFlushCounterDoesNotStopTheBitmaps() throws Exception {
-        lab.withDataDisk(PairLab.disk("data").withSizeMiB(DATA_MIB), PairPurpose.MIRROR);
-        lab.start(primary, own);
-        lab.pair(primary, own, peer(), other);
+    void clearsBitmapsIfPeerNeverHadFlushCounter() throws Exception {
+        lab.useDataDisk(PairLab.disk("data").withSizeMiB(DATA_MIB), PairPurpose.MIRROR);
+        lab.start(primary, primaryEpoch);
+        lab.establishPair(primary, primaryEpoch, peer(), peerEpoch);
         removeFlushCounter();
         lab.startWriters(DATA_MIB * 256 / 8);
         awaitEmptyBitmaps();
     }
 
     @Test
-    void writesStayTrackedAfterTheFlushCounterDisappears() throws Exception {
-        begin(PairPurpose.MIRROR, false);
+    void keepsBitmapsDirtyWhenFlushCounterDisappears() throws Exception {
+        startPair(PairPurpose.MIRROR, false);
         awaitEmptyBitmaps();
         removeFlushCounter();
 
-        lab.inGuest("dd if=/dev/urandom of=/dev/vdb bs=4k count=1 oflag=direct");
+        lab.runInGuest("dd if=/dev/urandom of=/dev/vdb bs=4k count=1 oflag=direct");
 
         await().during(Duration.ofSeconds(2))
-                .until(() -> !lab.qmp(primary, own).dirtyBytes(quorum()).containsValue(0L));
+                .until(() -> !lab.qmp(primary, primaryEpoch).dirtyBytes(mirroringBlockNode()).containsValue(0L));
     }
 
     private void removeFlushCounter() {
-        lab.disks(peer(), other)
+        lab.storageQmp(peer(), peerEpoch)
                 .run(
                         "block-export-del",
                         QmpClient.arguments().put("id", "flushes").put("mode", "hard"));
     }
 
     private void awaitEmptyBitmaps() {
-        lab.awaitWrites(primary, own, 100);
+        lab.awaitWrites(primary, primaryEpoch, 100);
         await("the bitmaps of an idle disk to empty")
                 .atMost(Duration.ofMinutes(1))
                 .untilAsserted(() -> {
-                    lab.inGuest("killall -STOP dd");
-                    assertThat(lab.qmp(primary, own).dirtyBytes(quorum()).values())
+                    lab.runInGuest("killall -STOP dd");
+                    assertThat(lab.qmp(primary, primaryEpoch).dirtyBytes(mirroringBlockNode()).values())
                             .containsExactly(0L, 0L);
                 });
     }
 
-    private String quorum() {
-        return PairCommand.quorum(1, lab.right(other).epoch());
+    private String mirroringBlockNode() {
+        return PairCommand.quorumNodeName(1, lab.runRight(peerEpoch).epoch());
     }
 }

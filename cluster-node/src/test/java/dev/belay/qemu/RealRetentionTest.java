@@ -1,6 +1,6 @@
 package dev.belay.qemu;
 
-import static dev.belay.qemu.QemuLab.get;
+import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
@@ -9,9 +9,9 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
 import dev.belay.backup.BackupWriter;
 import dev.belay.backup.TestBackups;
-import dev.belay.decision.Past;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.backup.BackupJob;
-import dev.belay.decision.backup.BackupOrder;
+import dev.belay.decision.backup.BackupParameters;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import java.nio.file.Path;
@@ -33,58 +33,58 @@ class RealRetentionTest {
             new DiskSpec("root", DiskKind.MIRRORED, Optional.empty(), "raw", 1);
 
     /** Holds retention at the point where it logs a removal. */
-    private static final class HeldRetention extends AppenderBase<ILoggingEvent> {
-        final CompletableFuture<Void> reached = new CompletableFuture<>();
-        final CompletableFuture<Void> proceed = new CompletableFuture<>();
+    private static final class BlockingAppender extends AppenderBase<ILoggingEvent> {
+        final CompletableFuture<Void> removalLogged = new CompletableFuture<>();
+        final CompletableFuture<Void> mayProceed = new CompletableFuture<>();
 
         @Override
         protected void append(ILoggingEvent event) {
             if (event.getMessage().startsWith("Removed backup")) {
-                reached.complete(null);
-                proceed.join();
+                removalLogged.complete(null);
+                mayProceed.join();
             }
         }
     }
 
     @Test
-    void aVmIsBusyUntilRetentionEndsEvenIfTheBackupIsCanceled(@TempDir Path dir) throws Exception {
-        var history = TestBackups.history("a", "1", "daily");
-        new TestBackups(dir).save("web-1", history, 1);
+    void canceledBackupCountsAsRunningUntilPruningEnds(@TempDir Path dir) throws Exception {
+        var backupContext = TestBackups.context("a", "1", "daily");
+        new TestBackups(dir).save("web-1", backupContext, 1);
         var log = (Logger) LoggerFactory.getLogger(BackupWriter.class);
-        var retention = new HeldRetention();
-        retention.start();
+        var blockingAppender = new BlockingAppender();
+        blockingAppender.start();
         log.setLevel(Level.INFO);
-        log.addAppender(retention);
+        log.addAppender(blockingAppender);
         try (var lab = new QemuLab(0)) {
-            var right = lab.right("web", 1);
-            var server = lab.hypervisor().look();
-            get(
+            var runRight = lab.runRight("web", 1);
+            var inspector = lab.hypervisor().inspector();
+            awaitResult(
                     lab.hypervisor()
                             .replicas()
-                            .start(right, lab.spec("web", 1, List.of(DISK)), Past.NONE));
-            var order =
-                    new BackupOrder(dir.resolve("web-2").toString(), TestBackups.SPEC, 1, Set.of());
+                            .start(runRight, lab.spec("web", 1, List.of(DISK)), DiskHistory.NONE));
+            var parameters =
+                    new BackupParameters(dir.resolve("web-2").toString(), TestBackups.SPEC, 1, Set.of());
             var backup =
-                    get(
-                            server.backUp(
+                    awaitResult(
+                            inspector.backUp(
                                     new BackupJob(
-                                            order,
-                                            new BackupJob.InUse(right),
-                                            Optional.of(history))));
+                                            parameters,
+                                            new BackupJob.InUse(runRight),
+                                            Optional.of(backupContext))));
 
-            retention.reached.get();
-            assertThat(server.isSaving(right.vm())).as("during retention").isTrue();
+            blockingAppender.removalLogged.get();
+            assertThat(inspector.hasRunningDiskJob(runRight.vm())).as("during retention").isTrue();
             backup.close();
-            assertThat(server.isSaving(right.vm())).as("after canceling").isTrue();
+            assertThat(inspector.hasRunningDiskJob(runRight.vm())).as("after canceling").isTrue();
 
-            retention.proceed.complete(null);
-            while (server.isSaving(right.vm())) {
+            blockingAppender.mayProceed.complete(null);
+            while (inspector.hasRunningDiskJob(runRight.vm())) {
                 Thread.sleep(10);
             }
             assertThat(new TestBackups(dir).names()).containsExactly("web-2");
         } finally {
-            retention.proceed.complete(null);
-            log.detachAppender(retention);
+            blockingAppender.mayProceed.complete(null);
+            log.detachAppender(blockingAppender);
             log.setLevel(null);
         }
     }

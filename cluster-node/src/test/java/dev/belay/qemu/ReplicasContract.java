@@ -1,21 +1,21 @@
 package dev.belay.qemu;
 
-import static dev.belay.qemu.QemuLab.get;
+import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.decision.Past;
+import dev.belay.decision.DiskHistory;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmSpec;
 import dev.belay.os.Tool;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.host.XenHost;
 import dev.belay.qemu.libvirt.Virsh;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.network.Taps;
-import dev.belay.qemu.replica.Remains;
+import dev.belay.qemu.replica.ReplicaCleaner;
 import dev.belay.qemu.replica.ReplicaFiles;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.ReplicaStatus;
@@ -35,28 +35,28 @@ import java.util.concurrent.CompletionStage;
  */
 record ReplicasContract(QemuLab lab, VmSpec spec, Duration lease) {
     static final String PASSED = "The contract holds.";
-    private static final Duration PATIENCE = Duration.ofMinutes(3);
+    private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
     /** The argument is {@code own}, {@code qemu} or {@code xen}. */
     public static void main(String[] args) throws Exception {
         var lease = Duration.ofSeconds(args[0].equals("xen") ? 20 : 5);
         try (var lab = new QemuLab(lease)) {
             var contract = new ReplicasContract(lab, spec(lab, args[0]), lease);
-            contract.aRepeatedStartStartsNothing();
-            contract.aNewProcessReattaches();
-            contract.aNewerEpochEndsTheOlderOne();
-            contract.withoutTheNodeTheGuestEndsByTheDeadline();
-            contract.nothingStartsWithoutALease();
-            contract.aStopOvertakesAStart();
-            contract.aGuestShutsDownOnRequest();
-            contract.cleanLeavesOnlyWhatIsNotBelays();
+            contract.repeatedStartIsIgnored();
+            contract.restartedNodeReattaches();
+            contract.newerEpochTerminatesOlderEpoch();
+            contract.guestStopsAtLeaseExpiryEvenIfNodeIsDown();
+            contract.startFailsWithoutLease();
+            contract.stopCancelsStartInProgress();
+            contract.guestShutsDownOnRequest();
+            contract.killAllRemovesRuntimeStateButKeepsDisk();
         }
         System.out.println(PASSED);
     }
 
-    private static VmSpec spec(QemuLab lab, String kind) throws IOException {
+    private static VmSpec spec(QemuLab lab, String hypervisorType) throws IOException {
         var disk = Files.write(lab.dir.resolve("data.raw"), new byte[16 << 20]);
-        var own =
+        var baseSpec =
                 lab.spec(
                         "web",
                         0,
@@ -67,22 +67,22 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration lease) {
                                         Optional.of(disk.toString()),
                                         "raw",
                                         0)));
-        if (kind.equals("own")) {
-            return own;
+        if (hypervisorType.equals("own")) {
+            return baseSpec;
         }
-        var boot = own.boot().orElseThrow();
-        boolean isXen = kind.equals("xen");
-        var xen = System.getenv("BELAY_XEN");
+        var kernelBoot = baseSpec.boot().orElseThrow();
+        boolean isXen = hypervisorType.equals("xen");
+        var xenDir = System.getenv("BELAY_XEN");
         var device = isXen ? "xvda" : "vda";
         // libvirt changes the owner of the files that it gives QEMU.
         var kernel =
                 isXen
-                        ? Path.of(xen, "vmlinux")
-                        : Files.copy(Path.of(boot.kernel()), Path.of("/tmp/kernel"));
+                        ? Path.of(xenDir, "vmlinux")
+                        : Files.copy(Path.of(kernelBoot.kernel()), Path.of("/tmp/kernel"));
         var initrd =
                 isXen
-                        ? Path.of(xen, "guest.initrd")
-                        : Files.copy(Path.of(boot.initrd()), Path.of("/tmp/initrd"));
+                        ? Path.of(xenDir, "guest.initrd")
+                        : Files.copy(Path.of(kernelBoot.initrd()), Path.of("/tmp/initrd"));
         var xml =
                 """
                 <domain type='%s'><name>web</name><memory unit='MiB'>200</memory><features><acpi/></features>
@@ -92,142 +92,142 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration lease) {
                 </domain>
                 """
                         .formatted(
-                                kind,
+                                hypervisorType,
                                 isXen ? "linux" : "hvm",
                                 kernel,
                                 initrd,
-                                boot.commandLine().replace("console=ttyS0 ", ""),
+                                kernelBoot.commandLine().replace("console=ttyS0 ", ""),
                                 device,
                                 disk,
                                 device,
                                 lab.bridge,
                                 isXen ? "netfront" : "virtio");
         var virsh = Virsh.local();
-        virsh.change("define", Files.writeString(lab.dir.resolve("web.xml"), xml).toString());
-        return virsh.definition("web").spec(own.name(), virsh::network);
+        virsh.execute("define", Files.writeString(lab.dir.resolve("web.xml"), xml).toString());
+        return virsh.definition("web").toSpec(baseSpec.name(), virsh::networkXml);
     }
 
-    private void aRepeatedStartStartsNothing() throws Exception {
+    private void repeatedStartIsIgnored() throws Exception {
         boot(1, "1");
-        var boot = lab.bootId(0);
-        get(start(1));
-        assertThat(lab.bootId(0)).isEqualTo(boot);
+        var bootId = lab.bootId(0);
+        awaitResult(start(1));
+        assertThat(lab.bootId(0)).isEqualTo(bootId);
     }
 
-    private void aNewProcessReattaches() throws Exception {
-        var boot = lab.bootId(0);
-        assertThat(get(lab.reopen().replicas().adopt()))
+    private void restartedNodeReattaches() throws Exception {
+        var bootId = lab.bootId(0);
+        assertThat(awaitResult(lab.reopen().replicas().reattach()))
                 .singleElement()
                 .matches(ReplicaStatus::running);
-        assertThat(lab.bootId(0)).isEqualTo(boot);
+        assertThat(lab.bootId(0)).isEqualTo(bootId);
         assertThat(lab.events).isEmpty();
     }
 
-    private void aNewerEpochEndsTheOlderOne() throws Exception {
-        var boot = lab.bootId(0);
+    private void newerEpochTerminatesOlderEpoch() throws Exception {
+        var bootId = lab.bootId(0);
         boot(2, "2");
-        assertThat(lab.bootId(0)).isNotEqualTo(boot);
-        endedOnce(1);
+        assertThat(lab.bootId(0)).isNotEqualTo(bootId);
+        assertExitedOnce(1);
     }
 
-    private void withoutTheNodeTheGuestEndsByTheDeadline() throws Exception {
+    private void guestStopsAtLeaseExpiryEvenIfNodeIsDown() throws Exception {
         lab.stopRenewing();
         lab.hypervisor().close();
         long deadline = System.nanoTime() + lease.toNanos();
-        assertThat(Waiting.until(PATIENCE, 20, () -> System.nanoTime() > deadline)).isTrue();
+        assertThat(Await.until(TIMEOUT, 20, () -> System.nanoTime() > deadline)).isTrue();
         var disk = lab.dir.resolve("data.raw");
-        var written = Files.getLastModifiedTime(disk);
-        assertThatThrownBy(() -> lab.ask(0, 8, "too late", Duration.ofSeconds(5)))
+        var lastModified = Files.getLastModifiedTime(disk);
+        assertThatThrownBy(() -> lab.request(0, 8, "too late", Duration.ofSeconds(5)))
                 .isInstanceOf(IOException.class);
-        assertThat(Files.getLastModifiedTime(disk)).isEqualTo(written);
-        assertThat(Remains.under(lab.settings.runDir())).isEmpty();
+        assertThat(Files.getLastModifiedTime(disk)).isEqualTo(lastModified);
+        assertThat(ReplicaCleaner.findProcessesUsing(lab.settings.runDir())).isEmpty();
         if (spec.runsOnXen()) {
             assertThat(XenHost.state(Integer.parseInt(Virsh.local().query("domid", "web"))))
-                    .isEqualTo(XenHost.State.CRASHED);
+                    .isEqualTo(XenHost.GuestState.CRASHED);
         }
     }
 
-    private void nothingStartsWithoutALease() {
-        assertThatThrownBy(() -> get(start(3))).hasMessageContaining("no valid lease");
-        lab.renewAgain();
-        assertThat(get(lab.reopen().replicas().adopt()))
+    private void startFailsWithoutLease() {
+        assertThatThrownBy(() -> awaitResult(start(3))).hasMessageContaining("no valid lease");
+        lab.resumeRenewing();
+        assertThat(awaitResult(lab.reopen().replicas().reattach()))
                 .singleElement()
                 .matches(status -> !status.running());
         assertNothingRuns();
     }
 
-    private void aStopOvertakesAStart() throws Exception {
-        var started = start(4).toCompletableFuture();
+    private void stopCancelsStartInProgress() throws Exception {
+        var startFuture = start(4).toCompletableFuture();
         assertThat(
-                        Waiting.until(
-                                PATIENCE,
+                        Await.until(
+                                TIMEOUT,
                                 () ->
                                         Files.exists(
                                                 ReplicaFiles.of(
                                                                 lab.settings.runDir(),
                                                                 spec.name(),
                                                                 new Epoch(4))
-                                                        .qmp(ReplicaFiles.Role.STORAGE))))
+                                                        .qmpSocket(ReplicaFiles.Role.STORAGE))))
                 .isTrue();
-        get(replicas().stop(spec.name(), new Epoch(4), StopMode.KILL));
-        if (get(started.handle((_, failure) -> failure == null))) {
-            endedOnce(4);
+        awaitResult(replicas().stop(spec.name(), new Epoch(4), StopMode.KILL));
+        if (awaitResult(startFuture.handle((_, failure) -> failure == null))) {
+            assertExitedOnce(4);
         }
         assertThat(lab.events).isEmpty();
         assertNothingRuns();
     }
 
-    private void aGuestShutsDownOnRequest() throws Exception {
+    private void guestShutsDownOnRequest() throws Exception {
         boot(5, "3");
-        assertThat(get(replicas().stop(spec.name(), new Epoch(5), StopMode.SHUTDOWN))).isEmpty();
-        assertThat(endedOnce(5).detail()).contains("powered off");
+        assertThat(awaitResult(replicas().stop(spec.name(), new Epoch(5), StopMode.SHUTDOWN))).isEmpty();
+        assertThat(assertExitedOnce(5).detail()).contains("powered off");
     }
 
-    private void cleanLeavesOnlyWhatIsNotBelays() throws Exception {
-        get(start(6));
-        get(replicas().clean());
-        endedOnce(6);
+    private void killAllRemovesRuntimeStateButKeepsDisk() throws Exception {
+        awaitResult(start(6));
+        awaitResult(replicas().killAll());
+        assertExitedOnce(6);
         assertNothingRuns();
-        assertThat(ReplicaFiles.all(lab.settings.runDir())).isEmpty();
+        assertThat(ReplicaFiles.listAll(lab.settings.runDir())).isEmpty();
         assertThat(lab.dir.resolve("data.raw")).exists();
         if (spec.adopted().isPresent()) {
             assertThat(Path.of("/run/belay-libvirt")).isEmptyDirectory();
-            assertThat(Tool.run(PATIENCE, List.of("losetup", "--all")).output())
+            assertThat(Tool.run(TIMEOUT, List.of("losetup", "--all")).output())
                     .doesNotContain("belay-libvirt");
-            assertThatThrownBy(() -> Virsh.local().change("start", "web"))
+            assertThatThrownBy(() -> Virsh.local().execute("start", "web"))
                     .hasMessageContaining("belay vm start web");
         }
     }
 
     private void assertNothingRuns() {
-        assertThat(replicas().running()).isEmpty();
-        assertThat(Remains.under(lab.settings.runDir())).isEmpty();
+        assertThat(replicas().runningReplicas()).isEmpty();
+        assertThat(ReplicaCleaner.findProcessesUsing(lab.settings.runDir())).isEmpty();
         assertThat(TapNames.of(lab.settings).taps(spec)).noneMatch(Taps::exists);
         assertThat(
-                        Waiting.until(
-                                PATIENCE,
+                        Await.until(
+                                TIMEOUT,
                                 () ->
                                         spec.adopted().isEmpty()
-                                                || Virsh.local().status("web").isEmpty()))
+                                                || Virsh.local().statusXml("web").isEmpty()))
                 .isTrue();
     }
 
-    private ReplicaEvent.Ended endedOnce(int epoch) throws InterruptedException {
-        var event = lab.nextEvent(PATIENCE);
-        assertThat(event.right()).isEqualTo(lab.right("web", epoch));
+    private ReplicaEvent.Exited assertExitedOnce(int epoch) throws InterruptedException {
+        var event = lab.nextEvent(TIMEOUT);
+        assertThat(event.runRight()).isEqualTo(lab.runRight("web", epoch));
         assertThat(lab.events).isEmpty();
-        return (ReplicaEvent.Ended) event;
+        return (ReplicaEvent.Exited) event;
     }
 
-    private void boot(int epoch, String nextLine) throws Exception {
-        get(start(epoch));
+    private void boot(int epoch, String expectedLineCount) throws Exception {
+        awaitResult(start(epoch));
         lab.awaitEcho(0);
-        assertThat(lab.ask(0, 8, "line", PATIENCE)).isEqualTo(nextLine);
+        assertThat(lab.request(0, 8, "line", TIMEOUT)).isEqualTo(expectedLineCount);
     }
 
     private CompletionStage<ReplicaStatus> start(int epoch) {
         System.out.println("Starting epoch " + epoch);
-        return replicas().start(lab.right("web", epoch), spec, Past.NONE);
+        return replicas().start(lab.runRight("web", epoch), spec, DiskHistory.NONE);
     }
 
     private Replicas replicas() {

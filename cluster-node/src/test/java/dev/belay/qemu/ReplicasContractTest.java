@@ -19,13 +19,13 @@ class ReplicasContractTest {
 
     @Test
     @Tag("libvirt")
-    void holdsOnBelaysQemu() throws IOException {
+    void contractHoldsOnBundledQemu() throws IOException {
         run("own");
     }
 
     @Test
     @Tag("libvirt")
-    void holdsOnLibvirt() throws IOException {
+    void contractHoldsOnLibvirt() throws IOException {
         // The shell stays as PID 1, to collect the daemons that exit.
         run(
                 "qemu",
@@ -44,12 +44,12 @@ class ReplicasContractTest {
 
     @Test
     @Tag("xen")
-    void holdsOnXen() throws IOException {
+    void contractHoldsOnXen() throws IOException {
         run("xen", "../src/test/resources/xen-host.sh", dir.toString());
     }
 
-    private static void run(String kind, String... host) throws IOException {
-        var builder = new ProcessBuilder(host).redirectErrorStream(true);
+    private static void run(String hypervisor, String... hostCommand) throws IOException {
+        var builder = new ProcessBuilder(hostCommand).redirectErrorStream(true);
         builder.command()
                 .addAll(
                         List.of(
@@ -58,7 +58,7 @@ class ReplicasContractTest {
                                 "-XX:TieredStopAtLevel=1",
                                 "--enable-native-access=ALL-UNNAMED",
                                 ReplicasContract.class.getName(),
-                                kind));
+                                hypervisor));
         builder.environment().put("CLASSPATH", System.getProperty("java.class.path"));
         var process = builder.start();
         // A timeout cannot interrupt a read from a pipe.

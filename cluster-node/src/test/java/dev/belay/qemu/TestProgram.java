@@ -12,7 +12,7 @@ import java.util.List;
  * beside that would have the file open for a moment, and Linux runs none that somebody may write.
  */
 public final class TestProgram {
-    private static final Duration LIMIT = Duration.ofSeconds(30);
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     private TestProgram() {}
 
@@ -29,7 +29,7 @@ public final class TestProgram {
     }
 
     private static void run(String input, String... command) {
-        var made = Tool.run(LIMIT, input, List.of(command));
-        assertThat(made.ok()).as(made.complaint()).isTrue();
+        var result = Tool.run(TIMEOUT, input, List.of(command));
+        assertThat(result.isSuccess()).as(result.errorMessage()).isTrue();
     }
 }

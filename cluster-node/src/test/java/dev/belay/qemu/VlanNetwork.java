@@ -2,12 +2,12 @@ package dev.belay.qemu;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.server.Detour;
+import dev.belay.decision.server.UplinkFailover;
 import dev.belay.model.ServerName;
 import dev.belay.os.Tool;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.uplink.KernelUplinks;
-import dev.belay.qemu.uplink.NamespaceThreads;
+import dev.belay.qemu.uplink.NamespaceThreadFactory;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,15 +20,15 @@ import java.util.concurrent.ThreadFactory;
  */
 final class VlanNetwork implements AutoCloseable {
     static final int VLAN = 20;
-    private static final ServerName HERE = new ServerName("here");
-    private static final ServerName THERE = new ServerName("there");
+    private static final ServerName LOCAL_SERVER = new ServerName("here");
+    private static final ServerName REMOTE_SERVER = new ServerName("there");
 
     private final String bridge;
-    private final KernelUplinks here;
-    private final KernelUplinks there;
-    private final Detour detour;
+    private final KernelUplinks localUplinks;
+    private final KernelUplinks remoteUplinks;
+    private final UplinkFailover failover;
 
-    VlanNetwork(QemuLab lab, Runnable announce) {
+    VlanNetwork(QemuLab lab, Runnable announceGuests) {
         bridge = lab.bridge;
         ip(
                 """
@@ -60,42 +60,42 @@ final class VlanNetwork implements AutoCloseable {
                         .formatted(bridge),
                 "-n",
                 "there");
-        here =
+        localUplinks =
                 uplinks(
                         TapNames.of(lab.settings),
-                        HERE,
-                        announce,
+                        LOCAL_SERVER,
+                        announceGuests,
                         Thread.ofPlatform().daemon().factory());
-        there = uplinks(new TapNames("ther"), THERE, () -> {}, new NamespaceThreads("there"));
-        detour = new Detour(bridge, HERE, THERE, 1);
+        remoteUplinks = uplinks(new TapNames("ther"), REMOTE_SERVER, () -> {}, new NamespaceThreadFactory("there"));
+        failover = new UplinkFailover(bridge, LOCAL_SERVER, REMOTE_SERVER, 1);
     }
 
     private KernelUplinks uplinks(
-            TapNames names, ServerName self, Runnable announce, ThreadFactory threads) {
+            TapNames tapNames, ServerName serverName, Runnable announceGuests, ThreadFactory threadFactory) {
         return new KernelUplinks(
                 new KernelUplinks.Settings(
-                        names,
-                        self,
+                        tapNames,
+                        serverName,
                         Map.of(bridge, "up0"),
                         Map.of(),
-                        server -> server.equals(HERE) ? "198.51.100.1" : "198.51.100.2",
+                        server -> server.equals(LOCAL_SERVER) ? "198.51.100.1" : "198.51.100.2",
                         7359,
                         true),
-                announce,
-                threads);
+                announceGuests,
+                threadFactory);
     }
 
     void failUplink() {
-        assertThat(here.look(bridge).used()).isTrue();
+        assertThat(localUplinks.inspect(bridge).hasGuests()).isTrue();
         ip("link set dev port0 down\n");
-        QemuLab.get(there.lend(detour));
-        QemuLab.get(here.lead(detour));
+        QemuLab.awaitResult(remoteUplinks.lend(failover));
+        QemuLab.awaitResult(localUplinks.rerouteGuests(failover));
     }
 
     void repairUplink() {
         ip("link set dev port0 up\n");
-        QemuLab.get(here.leadBack(bridge));
-        QemuLab.get(there.endLoan(detour));
+        QemuLab.awaitResult(localUplinks.restoreGuestRoute(bridge));
+        QemuLab.awaitResult(remoteUplinks.endLoan(failover));
     }
 
     static void ip(String commands, String... options) {
@@ -103,13 +103,13 @@ final class VlanNetwork implements AutoCloseable {
         command.addAll(List.of(options));
         command.addAll(List.of("-batch", "-"));
         var result = Tool.run(Duration.ofMinutes(1), commands, command);
-        assertThat(result.ok()).as("%s: %s", commands, result.output()).isTrue();
+        assertThat(result.isSuccess()).as("%s: %s", commands, result.output()).isTrue();
     }
 
     @Override
     public void close() {
-        here.close();
-        there.close();
+        localUplinks.close();
+        remoteUplinks.close();
         ip("link del switch\nlink del up0\nlink del cluster0\nlink del port1\nnetns del there\n");
     }
 }

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.cluster.Singletons;
 import dev.belay.config.NodeSettings;
 import dev.belay.feature.membership.JoinPort;
-import dev.belay.http.FakeAdmin;
+import dev.belay.http.FakeCluster;
 import dev.belay.http.TestNode;
 import dev.belay.tls.SelfSignedCertificate;
-import dev.belay.tls.Trust;
+import dev.belay.tls.ClientTls;
 import dev.belay.tunnel.TunnelPlan;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -32,165 +32,165 @@ import picocli.CommandLine;
 /** Machines become nodes, or hear why not; what they have then is what a node starts with. */
 class JoinCommandTest {
     private final TestNode node = new TestNode();
-    private final FakeAdmin admin = node.admin;
+    private final FakeCluster cluster = node.cluster;
     private final ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "join-test");
-    private final StringWriter said = new StringWriter();
+    private final StringWriter output = new StringWriter();
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
     private int port;
     private String fingerprint = "";
 
     @BeforeEach
-    void open() throws IOException {
-        admin.found();
-        var certificate = SelfSignedCertificate.in(folder, "alpha", "127.0.0.1", Instant.now());
+    void setUp() throws IOException {
+        cluster.initMembership();
+        var certificate = SelfSignedCertificate.loadOrCreate(directory, "alpha", "127.0.0.1", Instant.now());
         fingerprint = certificate.fingerprint().toString();
         port =
-                JoinPort.open(system, "127.0.0.1", 0, admin.joining(), certificate)
+                JoinPort.open(system, "127.0.0.1", 0, cluster.membershipResource(), certificate)
                         .toCompletableFuture()
                         .join();
     }
 
     @AfterEach
-    void close() {
+    void tearDown() {
         system.terminate();
         system.getWhenTerminated().toCompletableFuture().join();
         node.close();
     }
 
     @Test
-    void aMachineJoinsAndStartsWithTheListOfTheCluster() throws IOException {
-        var token = token();
-        var bravo = configuration("bravo");
+    void joinSavesClusterMemberList() throws IOException {
+        var token = issueToken();
+        var bravoConfig = writeConfig("bravo");
 
-        assertThat(join(bravo, token, "--name", "bravo", "--address", "10.0.0.12")).isZero();
+        assertThat(join(bravoConfig, token, "--name", "bravo", "--address", "10.0.0.12")).isZero();
 
-        var settings = NodeSettings.load(bravo);
+        var settings = NodeSettings.load(bravoConfig);
         assertThat(settings.self().name().value()).isEqualTo("bravo");
         assertThat(settings.self().voter()).isFalse();
-        assertThat(settings.directory().nodes())
-                .extracting(one -> one.name().value() + " " + one.address())
+        assertThat(settings.nodeDirectory().nodes())
+                .extracting(member -> member.name().value() + " " + member.address())
                 .containsExactly("alpha 10.0.0.11", "bravo 10.0.0.12");
-        assertThat(join(bravo, token(), "--name", "bravo", "--address", "10.0.0.12")).isOne();
-        assertThat(said.toString()).contains("already node bravo");
+        assertThat(join(bravoConfig, issueToken(), "--name", "bravo", "--address", "10.0.0.12")).isOne();
+        assertThat(output.toString()).contains("already node bravo");
     }
 
     @Test
-    void theTokenGoesToTheNodeAloneThatMadeIt() throws IOException {
-        var bravo = configuration("bravo");
-        var token = token();
-        var cut = token.substring(0, token.indexOf('.'));
+    void sendsTokenOnlyToNodeThatIssuedIt() throws IOException {
+        var bravoConfig = writeConfig("bravo");
+        var token = issueToken();
+        var tokenWithoutFingerprint = token.substring(0, token.indexOf('.'));
 
-        assertThat(join(bravo, cut + ".0ther", "--name", "bravo", "--address", "10.0.0.12"))
+        assertThat(join(bravoConfig, tokenWithoutFingerprint + ".0ther", "--name", "bravo", "--address", "10.0.0.12"))
                 .isOne();
-        assertThat(said.toString()).contains("did not issue this token");
-        assertThat(join(bravo, cut, "--name", "bravo", "--address", "10.0.0.12")).isOne();
-        assertThat(said.toString()).contains("incomplete");
-        assertThat(join(bravo, token, "--name", "bravo", "--address", "10.0.0.12")).isZero();
+        assertThat(output.toString()).contains("did not issue this token");
+        assertThat(join(bravoConfig, tokenWithoutFingerprint, "--name", "bravo", "--address", "10.0.0.12")).isOne();
+        assertThat(output.toString()).contains("incomplete");
+        assertThat(join(bravoConfig, token, "--name", "bravo", "--address", "10.0.0.12")).isZero();
     }
 
     /** The answer got lost: the machine knows of nothing, and asks again. */
     @Test
-    void theSameTokenWithTheSameNameGetsTheSameAnswer() throws IOException {
-        var token = token();
-        var first = configuration("first");
-        var again = configuration("again");
-        assertThat(join(first, token, "--name", "bravo", "--address", "10.0.0.12")).isZero();
+    void joinIsIdempotentForSameTokenAndName() throws IOException {
+        var token = issueToken();
+        var firstConfig = writeConfig("first");
+        var retryConfig = writeConfig("again");
+        assertThat(join(firstConfig, token, "--name", "bravo", "--address", "10.0.0.12")).isZero();
 
-        assertThat(join(again, token, "--name", "bravo", "--address", "10.0.0.12")).isZero();
+        assertThat(join(retryConfig, token, "--name", "bravo", "--address", "10.0.0.12")).isZero();
 
-        assertThat(Files.readString(folder.resolve("again/cluster.json")))
-                .isEqualTo(Files.readString(folder.resolve("first/cluster.json")));
+        assertThat(Files.readString(directory.resolve("again/cluster.json")))
+                .isEqualTo(Files.readString(directory.resolve("first/cluster.json")));
     }
 
     @Test
-    void whoIsRefusedHasNothingOnItsDisk() throws IOException {
-        var bravo = configuration("bravo");
+    void doesNotSaveClusterFileWhenJoinIsRejected() throws IOException {
+        var bravoConfig = writeConfig("bravo");
 
         assertThat(
                         join(
-                                bravo,
+                                bravoConfig,
                                 "foreign." + fingerprint,
                                 "--name",
                                 "bravo",
                                 "--address",
                                 "10.0.0.12"))
                 .isOne();
-        assertThat(said.toString()).contains("does not belong", "belay server add");
-        assertThat(join(bravo, token(), "--name", "alpha", "--address", "10.0.0.12")).isOne();
-        assertThat(join(bravo, token(), "--name", "bravo", "--address", "10.0.0.11")).isOne();
-        assertThat(join(bravo, token(), "--name", "bravo", "--address", "127.0.0.1")).isOne();
-        assertThat(join(bravo, token(), "--name", "Bravo!", "--address", "10.0.0.12")).isOne();
+        assertThat(output.toString()).contains("does not belong", "belay server add");
+        assertThat(join(bravoConfig, issueToken(), "--name", "alpha", "--address", "10.0.0.12")).isOne();
+        assertThat(join(bravoConfig, issueToken(), "--name", "bravo", "--address", "10.0.0.11")).isOne();
+        assertThat(join(bravoConfig, issueToken(), "--name", "bravo", "--address", "127.0.0.1")).isOne();
+        assertThat(join(bravoConfig, issueToken(), "--name", "Bravo!", "--address", "10.0.0.12")).isOne();
 
-        assertThat(folder.resolve("bravo/cluster.json")).doesNotExist();
-        assertThat(admin.state(Singletons.MEMBERS).nodes()).hasSize(1);
+        assertThat(directory.resolve("bravo/cluster.json")).doesNotExist();
+        assertThat(cluster.state(Singletons.MEMBERS).nodes()).hasSize(1);
     }
 
     @Test
-    void theFirstServerIsAClusterOfOneAndJoinsNoOther() throws IOException {
-        var delta = configuration("delta");
+    void initCreatesSingleNodeClusterAndPreventsLaterJoin() throws IOException {
+        var deltaConfig = writeConfig("delta");
 
         assertThat(
                         run(
                                 new InitCommand(_ -> true),
-                                delta,
+                                deltaConfig,
                                 "--name",
                                 "delta",
                                 "--address",
                                 "10.0.0.14"))
                 .isZero();
 
-        assertThat(said.toString()).contains("delta", "single-node");
-        var settings = NodeSettings.load(delta);
+        assertThat(output.toString()).contains("delta", "single-node");
+        var settings = NodeSettings.load(deltaConfig);
         assertThat(settings.self().voter()).isTrue();
-        assertThat(settings.roster().orElseThrow().founds()).isTrue();
+        assertThat(settings.savedMembers().orElseThrow().isFounding()).isTrue();
         assertThat(
                         run(
                                 new InitCommand(_ -> true),
-                                delta,
+                                deltaConfig,
                                 "--name",
                                 "delta",
                                 "--address",
                                 "10.0.0.14"))
                 .isOne();
-        assertThat(join(delta, token(), "--name", "delta", "--address", "10.0.0.14")).isOne();
-        assertThat(said.toString()).contains("already node delta", "1-node");
+        assertThat(join(deltaConfig, issueToken(), "--name", "delta", "--address", "10.0.0.14")).isOne();
+        assertThat(output.toString()).contains("already node delta", "1-node");
     }
 
     @Test
-    void anAddressThatThisMachineLacksChangesNothing() throws IOException {
-        var bravo = configuration("bravo");
-        var typo = "203.0.113.112";
+    void rejectsAddressNotAssignedToThisMachine() throws IOException {
+        var bravoConfig = writeConfig("bravo");
+        var wrongAddress = "203.0.113.112";
 
-        assertThat(run(new InitCommand(), bravo, "--name", "bravo", "--address", typo)).isOne();
+        assertThat(run(new InitCommand(), bravoConfig, "--name", "bravo", "--address", wrongAddress)).isOne();
         assertThat(
                         run(
                                 new JoinCommand(),
-                                bravo,
+                                bravoConfig,
                                 "127.0.0.1",
-                                token(),
+                                issueToken(),
                                 "--name",
                                 "bravo",
                                 "--address",
-                                typo))
+                                wrongAddress))
                 .isOne();
 
-        assertThat(said.toString().lines())
+        assertThat(output.toString().lines())
                 .hasSize(2)
                 .allMatch(line -> line.contains("not assigned"));
-        assertThat(folder.resolve("bravo/cluster.json")).doesNotExist();
-        assertThat(admin.state(Singletons.MEMBERS).nodes()).hasSize(1);
-        assertThat(LocalHost.has("127.0.0.1")).isTrue();
+        assertThat(directory.resolve("bravo/cluster.json")).doesNotExist();
+        assertThat(cluster.state(Singletons.MEMBERS).nodes()).hasSize(1);
+        assertThat(LocalHost.isLocalAddress("127.0.0.1")).isTrue();
     }
 
     @Test
-    void nodesCannotSpeakEncryptedOverIpv6() throws IOException {
-        var delta = configuration("delta");
+    void rejectsEncryptionOverIpv6() throws IOException {
+        var deltaConfig = writeConfig("delta");
 
         assertThat(
                         run(
                                 new InitCommand(_ -> true),
-                                delta,
+                                deltaConfig,
                                 "--encrypted",
                                 "--name",
                                 "delta",
@@ -198,20 +198,20 @@ class JoinCommandTest {
                                 "2001:db8::14"))
                 .isOne();
 
-        assertThat(said.toString()).contains("requires IPv4", "--address");
-        assertThat(folder.resolve("delta/cluster.json")).doesNotExist();
+        assertThat(output.toString()).contains("requires IPv4", "--address");
+        assertThat(directory.resolve("delta/cluster.json")).doesNotExist();
     }
 
     /** Whatever this machine's kernel could do. */
     @Test
-    void nodesSpeakReadablyOverIpv6AndWhereSomebodyWantsThat() throws IOException {
-        var sixth = configuration("sixth");
-        var plain = configuration("plain");
+    void disablesEncryptionForIpv6OrOnRequest() throws IOException {
+        var ipv6Config = writeConfig("sixth");
+        var unencryptedConfig = writeConfig("plain");
 
         assertThat(
                         run(
                                 new InitCommand(_ -> true),
-                                sixth,
+                                ipv6Config,
                                 "--name",
                                 "sixth",
                                 "--address",
@@ -220,7 +220,7 @@ class JoinCommandTest {
         assertThat(
                         run(
                                 new InitCommand(_ -> true),
-                                plain,
+                                unencryptedConfig,
                                 "--unencrypted",
                                 "--name",
                                 "plain",
@@ -229,40 +229,40 @@ class JoinCommandTest {
                 .isZero();
 
         for (var node : new String[] {"sixth", "plain"}) {
-            assertThat(TunnelPlan.read(folder.resolve(node + "/tunnel/peers")))
+            assertThat(TunnelPlan.read(directory.resolve(node + "/tunnel/peers")))
                     .isEqualTo(TunnelPlan.NONE);
         }
-        assertThat(said.toString())
+        assertThat(output.toString())
                 .containsOnlyOnce("NOT encrypted")
                 .doesNotContain("is encrypted");
     }
 
     @Test
-    void thePortAnswersNothingElse() throws Exception {
+    void joinPortReturns404ForOtherRequests() throws Exception {
         try (var client =
-                HttpClient.newBuilder().sslContext(Trust.only(Optional.empty())).build()) {
+                HttpClient.newBuilder().sslContext(ClientTls.pinnedTo(Optional.empty())).build()) {
             for (var path : new String[] {"/", "/api/v1/servers", "/join"}) {
-                var answer =
+                var response =
                         client.send(
                                 HttpRequest.newBuilder(
                                                 URI.create("https://127.0.0.1:" + port + path))
                                         .build(),
                                 BodyHandlers.ofString());
-                assertThat(answer.statusCode()).isEqualTo(404);
-                assertThat(answer.body()).doesNotContain("alpha");
+                assertThat(response.statusCode()).isEqualTo(404);
+                assertThat(response.body()).doesNotContain("alpha");
             }
         }
     }
 
-    private String token() {
+    private String issueToken() {
         try (var client = HttpClient.newHttpClient()) {
-            var answer =
+            var response =
                     client.send(
                             HttpRequest.newBuilder(node.uri().resolve("/api/v1/servers"))
                                     .POST(HttpRequest.BodyPublishers.noBody())
                                     .build(),
                             BodyHandlers.ofString());
-            return com.typesafe.config.ConfigFactory.parseString(answer.body()).getString("token")
+            return com.typesafe.config.ConfigFactory.parseString(response.body()).getString("token")
                     + "."
                     + fingerprint;
         } catch (IOException | InterruptedException e) {
@@ -270,30 +270,30 @@ class JoinCommandTest {
         }
     }
 
-    private Path configuration(String name) throws IOException {
+    private Path writeConfig(String name) throws IOException {
         return Files.writeString(
-                folder.resolve(name + ".conf"),
+                directory.resolve(name + ".conf"),
                 """
                 belay.node.data-dir = "%s"
                 belay.cluster.join-port = %d
                 """
-                        .formatted(folder.resolve(name), port));
+                        .formatted(directory.resolve(name), port));
     }
 
-    private int join(Path config, String token, String... more) {
-        var words = new String[more.length + 2];
-        words[0] = "127.0.0.1";
-        words[1] = token;
-        System.arraycopy(more, 0, words, 2, more.length);
-        return run(new JoinCommand(_ -> true), config, words);
+    private int join(Path config, String token, String... options) {
+        var args = new String[options.length + 2];
+        args[0] = "127.0.0.1";
+        args[1] = token;
+        System.arraycopy(options, 0, args, 2, options.length);
+        return run(new JoinCommand(_ -> true), config, args);
     }
 
-    private int run(Object command, Path config, String... words) {
-        var line = new CommandLine(command);
-        line.setOut(new PrintWriter(said, true)).setErr(new PrintWriter(said, true));
-        var all = java.util.Arrays.copyOf(words, words.length + 2);
-        all[words.length] = "--config";
-        all[words.length + 1] = config.toString();
-        return line.execute(all);
+    private int run(Object command, Path config, String... args) {
+        var commandLine = new CommandLine(command);
+        commandLine.setOut(new PrintWriter(output, true)).setErr(new PrintWriter(output, true));
+        var allArgs = java.util.Arrays.copyOf(args, args.length + 2);
+        allArgs[args.length] = "--config";
+        allArgs[args.length + 1] = config.toString();
+        return commandLine.execute(allArgs);
     }
 }

@@ -11,32 +11,32 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class TunnelSetupTest {
-    private static WireGuard probe(String failing, String answer) {
-        return TunnelSetup.certain(
-                WireGuard.here(
+    private static WireGuard probe(String failingProgram, String output) {
+        return TunnelSetup.requireConclusive(
+                WireGuard.detect(
                         (_, command) ->
-                                new SystemTools.Printed(
-                                        !command.getFirst().equals(failing), answer),
+                                new SystemTools.Result(
+                                        !command.getFirst().equals(failingProgram), output),
                         "wireguard-go"));
     }
 
     @Test
-    void aSlowOrFailingProbeIsNotTakenForMissingWireGuard() {
+    void doesNotTreatInconclusiveProbeAsMissingWireGuard() {
         for (var program : List.of("wg", "ip")) {
-            for (var answer : List.of("took longer than 30000 ms", "Cannot allocate memory", "")) {
-                assertThatThrownBy(() -> probe(program, answer))
+            for (var output : List.of("took longer than 30000 ms", "Cannot allocate memory", "")) {
+                assertThatThrownBy(() -> probe(program, output))
                         .hasMessageContaining("modprobe wireguard");
             }
         }
     }
 
     @Test
-    void aContainerThatCannotUseWireGuardIsToldWhichOptionItLacks() {
+    void suggestsMissingContainerOption() {
         var withoutCapability = probe("ip", "RTNETLINK answers: Operation not permitted");
         var withoutTun =
-                WireGuard.here(
+                WireGuard.detect(
                         (_, command) ->
-                                new SystemTools.Printed(
+                                new SystemTools.Result(
                                         command.contains("--version"),
                                         "Error: Unknown device type."),
                         "wireguard-go");
@@ -46,17 +46,17 @@ class TunnelSetupTest {
     }
 
     @Test
-    void aDefiniteAnswerCounts() {
-        assertThat(probe("ip", "Error: Unknown device type.").engine())
-                .isEqualTo(WireGuard.Engine.PROGRAM);
-        assertThat(probe("ip", "RTNETLINK answers: File exists").engine())
-                .isEqualTo(WireGuard.Engine.KERNEL);
+    void selectsWireGuardImplementationFromProbeOutput() {
+        assertThat(probe("ip", "Error: Unknown device type.").implementation())
+                .isEqualTo(WireGuard.Implementation.PROGRAM);
+        assertThat(probe("ip", "RTNETLINK answers: File exists").implementation())
+                .isEqualTo(WireGuard.Implementation.KERNEL);
         assertThat(
                         probe(
                                         "wg",
                                         Tool.run(Duration.ofMinutes(1), List.of("no-such-program"))
                                                 .output())
-                                .engine())
-                .isEqualTo(WireGuard.Engine.NONE);
+                                .implementation())
+                .isEqualTo(WireGuard.Implementation.NONE);
     }
 }

@@ -7,7 +7,7 @@ import dev.belay.decision.vm.life.VmLevels;
 import dev.belay.feature.vm.AddressConflicts;
 import dev.belay.http.Caller;
 import dev.belay.http.Json;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.VmName;
 import java.util.List;
 import java.util.Map;
@@ -18,8 +18,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class CloudInitReaderTest {
-    private static final String DATA = "AAAAC3NzaC1lZDI1NTE5AAAAI" + "A".repeat(43);
-    private static final String KEY = "ssh-ed25519 " + DATA;
+    private static final String KEY_DATA = "AAAAC3NzaC1lZDI1NTE5AAAAI" + "A".repeat(43);
+    private static final String KEY = "ssh-ed25519 " + KEY_DATA;
 
     private static SpecParser.Result parse(Map<String, ?> cloudInit) {
         return SpecReader.read(
@@ -39,7 +39,7 @@ class CloudInitReaderTest {
                                 cloudInit)));
     }
 
-    private static String complaints(String field, String value) {
+    private static String diagnostics(String field, String value) {
         var result = parse(Map.of(field, value));
         return result instanceof SpecParser.Parsed(var spec)
                 ? String.join(" ", CloudInitReader.warnings(spec))
@@ -47,7 +47,7 @@ class CloudInitReaderTest {
     }
 
     @Test
-    void ordinaryVariantsAreAccepted() {
+    void acceptsCommonInputFormatsWithoutWarnings() {
         for (var text :
                 List.of(
                         "\n#cloud-config\na: b",
@@ -58,25 +58,25 @@ class CloudInitReaderTest {
                         "#include\nhttps://example.org/a",
                         "#ps1_sysnative\ndir",
                         "Content-Type: multipart/mixed\nMIME-Version: 1.0\n")) {
-            assertThat(complaints("userData", text)).as(text).isEmpty();
+            assertThat(diagnostics("userData", text)).as(text).isEmpty();
         }
         for (var text :
                 List.of(
                         KEY,
                         KEY + " ada at home\r\n# old\n" + KEY,
                         "from=\"10.0.0.1\",no-pty " + KEY,
-                        "ssh-ed25519\t" + DATA,
+                        "ssh-ed25519\t" + KEY_DATA,
                         "---- BEGIN SSH2 PUBLIC KEY ----\nComment: a\\\nb\n"
-                                + DATA
+                                + KEY_DATA
                                 + "\n---- END SSH2 PUBLIC KEY ----")) {
-            assertThat(complaints("sshKeys", text)).as(text).isEmpty();
+            assertThat(diagnostics("sshKeys", text)).as(text).isEmpty();
         }
-        assertThat(complaints("networkConfig", "network:\n  version: 2\n  ethernets: {}"))
+        assertThat(diagnostics("networkConfig", "network:\n  version: 2\n  ethernets: {}"))
                 .isEmpty();
     }
 
     @Test
-    void whatTheGuestWouldIgnoreIsNamedWithItsRemedy() {
+    void suggestsFixForSettingsThatGuestWouldIgnore() {
         Map.of(
                         "# web\n#cloud-config\na: b",
                         "first line",
@@ -93,23 +93,23 @@ class CloudInitReaderTest {
                         "#!/bin/sh\r\nid",
                         "dos2unix")
                 .forEach((text, remedy) ->
-                        assertThat(complaints("userData", text))
+                        assertThat(diagnostics("userData", text))
                                 .contains("cloudInit.userData", remedy));
-        assertThat(complaints("sshKeys", "-----BEGIN OPENSSH PRIVATE KEY-----\nsecret"))
+        assertThat(diagnostics("sshKeys", "-----BEGIN OPENSSH PRIVATE KEY-----\nsecret"))
                 .contains("ssh-keygen -y")
                 .doesNotContain("secret");
-        assertThat(complaints("sshKeys", KEY + " a " + KEY)).contains("several keys");
-        assertThat(complaints("ssh_authorized_keys", KEY)).contains("use sshKeys");
-        assertThat(complaints("address", "192.0.2.7")).contains("/24");
-        assertThat(complaints("gateway", "192.0.2.1")).contains("cloudInit.address");
-        assertThat(complaints("networkConfig", "ethernets: {}")).contains("version: 2");
+        assertThat(diagnostics("sshKeys", KEY + " a " + KEY)).contains("several keys");
+        assertThat(diagnostics("ssh_authorized_keys", KEY)).contains("use sshKeys");
+        assertThat(diagnostics("address", "192.0.2.7")).contains("/24");
+        assertThat(diagnostics("gateway", "192.0.2.1")).contains("cloudInit.address");
+        assertThat(diagnostics("networkConfig", "ethernets: {}")).contains("version: 2");
         for (int length = 0; length < KEY.length(); length++) {
-            assertThat(complaints("sshKeys", KEY.substring(0, length))).contains("sshKeys");
+            assertThat(diagnostics("sshKeys", KEY.substring(0, length))).contains("sshKeys");
         }
     }
 
     @Test
-    void aStaticAddressSurvivesABackupsSpecification() {
+    void staticAddressSurvivesSpecRoundTrip() {
         var parsed =
                 (SpecParser.Parsed)
                         parse(
@@ -128,16 +128,16 @@ class CloudInitReaderTest {
     }
 
     @Test
-    void noTextThrows() {
+    void neverThrowsOnRandomInput() {
         var random = new Random(44);
-        var pieces =
+        var fragments =
                 List.of(
                         "\n", " ", ":", "- ", "[", "{", "&a ", "*a", "!!x ", "\"", "\\", "/",
                         "AAAA", "////", "=", KEY, "network", "---");
         for (int round = 0; round < 300; round++) {
             var text =
-                    random.ints(random.nextInt(12), 0, pieces.size())
-                            .mapToObj(pieces::get)
+                    random.ints(random.nextInt(12), 0, fragments.size())
+                            .mapToObj(fragments::get)
                             .collect(Collectors.joining());
             Map.of(
                             "userData",
@@ -148,15 +148,15 @@ class CloudInitReaderTest {
                             "",
                             "address",
                             "::1")
-                    .forEach((field, start) ->
-                            assertThatCode(() -> complaints(field, start + text))
+                    .forEach((field, prefix) ->
+                            assertThatCode(() -> diagnostics(field, prefix + text))
                                     .as(text)
                                     .doesNotThrowAnyException());
         }
     }
 
     @Test
-    void aStaticAddressCountsForDuplicatesAndForIpv6() {
+    void warnsAboutDuplicateAddressAndIpv6OnlyNetwork() {
         var web = ((SpecParser.Parsed) parse(Map.of("address", "192.0.2.7/24"))).spec();
         assertThat(
                         AddressConflicts.warnings(
@@ -171,21 +171,21 @@ class CloudInitReaderTest {
                                                     "version: 2\nethernets: {e: {addresses: ['fd00::7/64'], dhcp4: %s}}"
                                                             .formatted(dhcp))))
                             .spec();
-            assertThat(VmLevels.unreachable(spec.at(Level.SYSTEM)).isEmpty()).isEqualTo(dhcp);
+            assertThat(VmLevels.ipv6OnlyWarning(spec.atLevel(ProtectionLevel.SYSTEM)).isEmpty()).isEqualTo(dhcp);
         }
     }
 
     @Test
-    void typosInAStaticAddressAreFlagged() {
+    void warnsAboutStaticAddressThatIsInvalidForItsSubnet() {
         var gateway = Optional.of("192.0.2.1");
-        for (var good : List.of("192.0.2.7/24", "192.0.2.255/23", "198.51.100.7/32")) {
-            assertThat(CloudInitReader.subnetWarnings(good, gateway)).as(good).isEmpty();
+        for (var validAddress : List.of("192.0.2.7/24", "192.0.2.255/23", "198.51.100.7/32")) {
+            assertThat(CloudInitReader.subnetWarnings(validAddress, gateway)).as(validAddress).isEmpty();
         }
-        for (var bad : List.of("192.0.2.0/24", "192.0.2.255/24", "192.0.2.130/25")) {
-            assertThat(CloudInitReader.subnetWarnings(bad, gateway))
+        for (var invalidAddress : List.of("192.0.2.0/24", "192.0.2.255/24", "192.0.2.130/25")) {
+            assertThat(CloudInitReader.subnetWarnings(invalidAddress, gateway))
                     .singleElement()
                     .asString()
-                    .contains(bad);
+                    .contains(invalidAddress);
         }
     }
 }

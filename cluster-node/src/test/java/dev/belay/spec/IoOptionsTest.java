@@ -4,27 +4,27 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.vm.life.VmLevels;
 import dev.belay.http.Json;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.VmSpec;
 import java.io.IOException;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class IoOptionsTest {
-    private static SpecParser.Result read(String disk, String nic) throws IOException {
+    private static SpecParser.Result read(String diskFields, String nicFields) throws IOException {
         return SpecReader.read(
                 Json.MAPPER.readTree(
                         "{'name': 'web', 'memoryMiB': 64, 'disks': [{'name': 'root', 'sizeMiB': 8, %s}], 'nics': [{'bridge': 'br0' %s}]}"
-                                .formatted(disk, nic)
+                                .formatted(diskFields, nicFields)
                                 .replace('\'', '"')));
     }
 
-    private static VmSpec spec(String disk, String nic) throws IOException {
-        return ((SpecParser.Parsed) read("'kind': 'mirrored'" + disk, nic)).spec();
+    private static VmSpec spec(String diskFields, String nicFields) throws IOException {
+        return ((SpecParser.Parsed) read("'kind': 'mirrored'" + diskFields, nicFields)).spec();
     }
 
     @Test
-    void theyAreShownOnlyWhenSet() throws IOException {
+    void serializesOptionsOnlyWhenSet() throws IOException {
         assertThat(SpecFields.of(spec("", "")).toString())
                 .doesNotContain("fastPath", "preallocate", "vhost");
         assertThat(
@@ -37,7 +37,7 @@ class IoOptionsTest {
     }
 
     @Test
-    void theyAreRefusedWhereTheyCannotWork() throws IOException {
+    void rejectsOptionsInUnsupportedConfigurations() throws IOException {
         assertThat(
                         read(
                                         "'kind': 'ephemeral', 'preallocate': true",
@@ -46,8 +46,8 @@ class IoOptionsTest {
                 .contains("not allowed for an ephemeral disk", "requires model: virtio");
         Map.of("fastPath", spec(", 'fastPath': true", ""), "vhost", spec("", ", 'vhost': true"))
                 .forEach((option, spec) -> {
-                    assertThat(VmLevels.whyNever(spec.at(Level.COMPONENT))).isEmpty();
-                    assertThat(VmLevels.whyNever(spec.at(Level.SYSTEM)).orElseThrow())
+                    assertThat(VmLevels.unsupportedReason(spec.atLevel(ProtectionLevel.COMPONENT))).isEmpty();
+                    assertThat(VmLevels.unsupportedReason(spec.atLevel(ProtectionLevel.SYSTEM)).orElseThrow())
                             .contains(option);
                 });
     }

@@ -2,21 +2,21 @@ package dev.belay.spec;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.input.Documents.Syntax;
+import dev.belay.input.DocumentParser.Syntax;
 import dev.belay.model.CloudInit;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
-import dev.belay.model.Fault;
+import dev.belay.model.FieldError;
 import dev.belay.model.KernelBoot;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.NicSpec;
 import dev.belay.model.OnPowerOff;
 import dev.belay.model.Placement;
 import dev.belay.model.ServerName;
-import dev.belay.model.Shutdown;
+import dev.belay.model.ShutdownPolicy;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
-import dev.belay.spec.SpecParser.Invalid;
+import dev.belay.spec.SpecParser.InvalidFields;
 import dev.belay.spec.SpecParser.Parsed;
 import java.util.List;
 import java.util.Optional;
@@ -26,9 +26,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class SpecParserTest {
     @Test
-    void everyFieldIsRead() {
+    void readsEveryField() {
         var spec =
-                parsed(
+                parseValid(
                         """
                         name: web
                         cpus: 2
@@ -112,26 +112,26 @@ class SpecParserTest {
                                                 List.of()))
                                 .withPriority(900)
                                 .withLatencyBudgetMillis(Optional.of(250))
-                                .withShutdown(new Shutdown(OnPowerOff.RESTART, 30)));
+                                .withShutdown(new ShutdownPolicy(OnPowerOff.RESTART, 30)));
     }
 
     @Test
-    void whatIsLeftAwayHasADefault() {
+    void usesDefaultsForOmittedFields() {
         var spec =
-                parsed(
+                parseValid(
                         "{name: web, memoryMiB: 128, kernel: /k, initrd: /i, nics: [{bridge: br0}, {bridge: br0}]}");
 
         assertThat(spec.cpus()).isEqualTo(1);
-        assertThat(spec.level()).isEqualTo(Level.RESTART);
+        assertThat(spec.level()).isEqualTo(ProtectionLevel.RESTART);
         assertThat(spec.priority()).isEqualTo(100);
-        assertThat(spec.shutdown()).isEqualTo(new Shutdown(OnPowerOff.STOP, 600));
+        assertThat(spec.shutdown()).isEqualTo(new ShutdownPolicy(OnPowerOff.STOP, 600));
         assertThat(spec.placement()).isEqualTo(Placement.ANYWHERE);
         assertThat(spec.nics()).extracting(NicSpec::mac).containsExactly("", "");
     }
 
     @Test
-    void cloudInitTakesLinesAndNotTooMany() {
-        var vm =
+    void acceptsMultilineUserDataUpToSizeLimit() {
+        var yaml =
                 """
                 name: web
                 memoryMiB: 128
@@ -143,21 +143,21 @@ class SpecParserTest {
                     #cloud-config
                     packages: [nginx]
                 """;
-        assertThat(parsed(vm).cloudInit())
+        assertThat(parseValid(yaml).cloudInit())
                 .contains(
                         new CloudInit(
                                 Optional.empty(),
                                 List.of("ssh-ed25519 AAAA me@here"),
                                 Optional.of("#cloud-config\npackages: [nginx]"),
                                 Optional.empty()));
-        assertThat(faults(vm + "    #" + "é".repeat(8 * 1024)).getFirst().why())
+        assertThat(errors(yaml + "    #" + "é".repeat(8 * 1024)).getFirst().reason())
                 .contains("16384 bytes");
     }
 
     @Test
-    void aMacOfDigitsIsNoNumberEvenUnquoted() {
+    void readsUnquotedAllDigitMacAsText() {
         var spec =
-                parsed(
+                parseValid(
                         "{name: web, memoryMiB: 128, kernel: /k, initrd: /i, nics: [{bridge: br0, mac: 52:54:00:12:34:56}]}");
 
         assertThat(spec.nics().getFirst().mac()).isEqualTo("52:54:00:12:34:56");
@@ -166,18 +166,18 @@ class SpecParserTest {
     @Test
     void nullCountsAsAbsent() {
         assertThat(
-                        parsed(
+                        parseValid(
                                         "{name: web, memoryMiB: 128, kernel: /k, initrd: /i, commandLine: null, disks: null, cpus: ~}")
                                 .cpus())
                 .isEqualTo(1);
     }
 
     @Test
-    void allFaultsAreToldAtOnce() {
+    void reportsAllErrorsAtOnce() {
         assertThat(
-                        faults(
+                        errors(
                                 "{name: Web, memoryMiB: 0, cpus: many, disks: [{kind: floppy}], colour: red}"))
-                .extracting(Fault::field)
+                .extracting(FieldError::field)
                 .containsExactly(
                         "name", "cpus", "memoryMiB", "disks[0].name", "disks[0].kind", "colour");
     }
@@ -269,48 +269,48 @@ class SpecParserTest {
                 "nics: [{bridge: br0, ip: 10.0.0.1}] | nics[0].ip | use address: 10.0.0.1",
                 "nics: [{bridge: br0, speed: 1}] | nics[0].speed | unknown field; valid fields: bridge, mac, address",
             })
-    void eachFaultNamesItsFieldAndWhatIsAllowed(String line, String field, String why) {
-        var base =
+    void errorIncludesFieldAndAllowedValues(String line, String field, String expectedReason) {
+        var otherLines =
                 "name: web\nmemoryMiB: 128\nkernel: /k\ninitrd: /i\n"
                         .lines()
-                        .filter(l -> !l.startsWith(line.substring(0, line.indexOf(':') + 1)))
+                        .filter(validLine -> !validLine.startsWith(line.substring(0, line.indexOf(':') + 1)))
                         .toList();
 
-        var faults = faults(String.join("\n", base) + "\n" + line + "\n");
+        var errors = errors(String.join("\n", otherLines) + "\n" + line + "\n");
 
-        assertThat(faults).hasSize(1);
-        assertThat(faults.getFirst().field()).isEqualTo(field);
-        assertThat(faults.getFirst().why()).contains(why);
+        assertThat(errors).hasSize(1);
+        assertThat(errors.getFirst().field()).isEqualTo(field);
+        assertThat(errors.getFirst().reason()).contains(expectedReason);
     }
 
     @Test
-    void secureBootBringsItsOwnDiskOnceAlsoIfWhatIsShownIsReadAgain() {
-        var secure = "{name: web, memoryMiB: 128, firmware: uefi-secure, disks: [%s]}";
-        var spec = parsed(secure.formatted("{name: root, kind: mirrored, sizeMiB: 8}"));
+    void secureBootAddsUefiVariablesDiskOnlyOnce() {
+        var template = "{name: web, memoryMiB: 128, firmware: uefi-secure, disks: [%s]}";
+        var spec = parseValid(template.formatted("{name: root, kind: mirrored, sizeMiB: 8}"));
 
         assertThat(spec.disks()).hasSize(2).endsWith(DiskSpec.UEFI_VARIABLES);
-        var shown = SpecFields.of(spec);
-        assertThat(parsed(shown.toString())).isEqualTo(spec);
-        assertThat(faults(secure.formatted("{name: uefi-variables, kind: mirrored, sizeMiB: 8}")))
-                .extracting(Fault::field)
+        var serialized = SpecFields.of(spec);
+        assertThat(parseValid(serialized.toString())).isEqualTo(spec);
+        assertThat(errors(template.formatted("{name: uefi-variables, kind: mirrored, sizeMiB: 8}")))
+                .extracting(FieldError::field)
                 .containsExactly("disks[0].name");
         assertThat(
-                        faults(
-                                secure.formatted(
+                        errors(
+                                template.formatted(
                                         "{name: uefi-variables, kind: mirrored, bus: flash, sizeMiB: 8}")))
-                .extracting(Fault::field)
+                .extracting(FieldError::field)
                 .containsExactly("disks[0].bus");
     }
 
     @Test
-    void aVmNeedsSomethingToBootFrom() {
-        assertThat(faults("{name: web, memoryMiB: 128}").getFirst().field()).isEqualTo("disks");
-        assertThat(faults("{name: web, memoryMiB: 128, disks: []}").getFirst().field())
+    void rejectsVmWithoutBootSource() {
+        assertThat(errors("{name: web, memoryMiB: 128}").getFirst().field()).isEqualTo("disks");
+        assertThat(errors("{name: web, memoryMiB: 128, disks: []}").getFirst().field())
                 .isEqualTo("disks");
     }
 
     @Test
-    void controlCharactersAreRefusedAndNotRepeated() {
+    void rejectsControlCharactersWithoutEchoingThem() {
         var result =
                 SpecParser.parse(
                         "{\"name\":\"web\",\"memoryMiB\":128,\"kernel\":\"/k\\u0000\\n\",\"initrd\":\"/i\"}",
@@ -318,22 +318,22 @@ class SpecParserTest {
 
         assertThat(result)
                 .isInstanceOfSatisfying(
-                        Invalid.class,
+                        InvalidFields.class,
                         invalid ->
-                                assertThat(invalid.faults().getFirst().why())
+                                assertThat(invalid.errors().getFirst().reason())
                                         .contains("control characters")
                                         .doesNotContain("\n", "\0"));
     }
 
-    private static VmSpec parsed(String yaml) {
+    private static VmSpec parseValid(String yaml) {
         var result = SpecParser.parse(yaml, Syntax.YAML);
         assertThat(result).isInstanceOf(Parsed.class);
         return ((Parsed) result).spec();
     }
 
-    private static List<Fault> faults(String yaml) {
+    private static List<FieldError> errors(String yaml) {
         var result = SpecParser.parse(yaml, Syntax.YAML);
-        assertThat(result).isInstanceOf(Invalid.class);
-        return ((Invalid) result).faults();
+        assertThat(result).isInstanceOf(InvalidFields.class);
+        return ((InvalidFields) result).errors();
     }
 }

@@ -2,9 +2,9 @@ package dev.belay.spec;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.input.Documents.Syntax;
+import dev.belay.input.DocumentParser.Syntax;
 import dev.belay.model.KernelBoot;
-import dev.belay.spec.SpecParser.Invalid;
+import dev.belay.spec.SpecParser.InvalidFields;
 import dev.belay.spec.SpecParser.Malformed;
 import dev.belay.spec.SpecParser.Parsed;
 import java.util.stream.Collectors;
@@ -16,17 +16,17 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Files with the slips that people make, and files that were never meant for Belay. */
 class SpecTyposTest {
     private static final String DISKS = "disks: [{name: root, kind: mirrored, sizeMiB: 64}]\n";
-    private static final String WEB = "name: web\nmemoryMiB: 64\n";
+    private static final String BASE_SPEC = "name: web\nmemoryMiB: 64\n";
 
     /** All that is told about a text that is wrong. */
-    private static String told(String text) {
+    private static String errorText(String text) {
         return switch (SpecParser.parse(text, Syntax.YAML)) {
-            case Malformed(var why) -> why;
-            case Invalid(var faults) ->
-                    faults.stream()
-                            .map(fault -> fault.field() + ": " + fault.why())
+            case Malformed(var reason) -> reason;
+            case InvalidFields(var errors) ->
+                    errors.stream()
+                            .map(error -> error.field() + ": " + error.reason())
                             .collect(Collectors.joining("\n"));
-            case Parsed _, SpecParser.Several _ -> "nothing";
+            case Parsed _, SpecParser.ParsedList _ -> "nothing";
         };
     }
 
@@ -45,19 +45,19 @@ class SpecTyposTest {
                 "name: web;commandLine: quiet foo: bar | line 2 contains a second colon; put the value of commandLine",
                 "# Serveur\u00A0: Anne;name: web;disks:;  - name: root;   kind: mirrored | line 5 is indented one space less",
             })
-    void theSlipIsNamedAndNotWhereTheParserStumbled(String file, String slip) {
-        assertThat(told(file.replace(';', '\n'))).contains(slip);
+    void reportsRootCauseOfSyntaxError(String content, String expectedMessage) {
+        assertThat(errorText(content.replace(';', '\n'))).contains(expectedMessage);
     }
 
     @Test
-    void aTextOfSeveralLinesEndsWithoutALineEnd() {
-        var spec =
+    void stripsTrailingNewlineFromBlockScalars() {
+        var result =
                 SpecParser.parse(
-                        WEB.replace("name: web", "name: |\n  web")
+                        BASE_SPEC.replace("name: web", "name: |\n  web")
                                 + "kernel: /k\ninitrd: /i\ncommandLine: >\n  console=ttyS0\n  quiet\n",
                         Syntax.YAML);
 
-        assertThat(spec)
+        assertThat(result)
                 .isInstanceOfSatisfying(
                         Parsed.class,
                         parsed -> {
@@ -65,7 +65,7 @@ class SpecTyposTest {
                             assertThat(parsed.spec().boot())
                                     .contains(new KernelBoot("/k", "/i", "console=ttyS0 quiet"));
                         });
-        assertThat(told(WEB + "kernel: /k\ninitrd: /i\ncommandLine: |\n  a\n  b\n"))
+        assertThat(errorText(BASE_SPEC + "kernel: /k\ninitrd: /i\ncommandLine: |\n  a\n  b\n"))
                 .contains("> instead of |");
     }
 
@@ -82,8 +82,8 @@ class SpecTyposTest {
                 "placement: alpha | use placement: {only: [alpha]}",
                 "nics: [br0] | use nics: [{bridge: br0}]",
             })
-    void hintsFitTheWholeFile(String added, String hint) {
-        assertThat(told(WEB + DISKS + added.replace(';', '\n'))).contains(hint);
+    void suggestsCorrectionsForTopLevelFields(String extraLines, String hint) {
+        assertThat(errorText(BASE_SPEC + DISKS + extraLines.replace(';', '\n'))).contains(hint);
     }
 
     @ParameterizedTest
@@ -96,15 +96,15 @@ class SpecTyposTest {
                 "file: /srv/web.qcow2 | use image: /srv/web.qcow2",
                 "size: 67108864 | use sizeMiB: 64 if you meant 67108864 bytes",
             })
-    void hintsFitTheKindOfADisk(String field, String hint) {
-        var told = told(WEB + "disks: [{name: root, kind: mirrored, %s}]".formatted(field));
+    void suggestsCorrectionsForMirroredDiskFields(String field, String hint) {
+        var message = errorText(BASE_SPEC + "disks: [{name: root, kind: mirrored, %s}]".formatted(field));
 
-        assertThat(told).contains(hint).hasLineCount(1);
+        assertThat(message).contains(hint).hasLineCount(1);
     }
 
     @Test
-    void aPathInPlaceOfADiskIsOneFault() {
-        assertThat(told(WEB + "disks: [/srv/web.qcow2]"))
+    void reportsSingleErrorWhenDiskIsGivenAsPlainPath() {
+        assertThat(errorText(BASE_SPEC + "disks: [/srv/web.qcow2]"))
                 .hasLineCount(1)
                 .contains("use disks: [{name: root, kind: mirrored, image: /srv/web.qcow2}]");
     }
@@ -123,8 +123,8 @@ class SpecTyposTest {
                 "name: web;cores: 2;scsi0: local-lvm:vm-100-disk-0 | Proxmox",
                 "<domain type='kvm'/> | XML",
             })
-    void aFileThatWasNotMeantForBelayIsCalledThat(String file, String what) {
-        assertThat(told(file.replace(';', '\n'))).contains(what);
+    void recognizesNestedVmsAndFilesOfOtherProducts(String content, String expectedMessage) {
+        assertThat(errorText(content.replace(';', '\n'))).contains(expectedMessage);
     }
 
     /** Joiners belong to the spelling of Persian, and to some emoji. */
@@ -135,14 +135,14 @@ class SpecTyposTest {
                 "/srv/\uD83D\uDC69\u200D\uD83D\uDCBB",
                 "/srv/図\u3000面"
             })
-    void charactersThatAScriptNeedsAreTaken(String path) {
+    void acceptsInvisibleCharactersWithinNonAsciiText(String path) {
         var disk = "disks: [{name: root, kind: mirrored, image: %s}]".formatted(path);
 
-        assertThat(SpecParser.parse(WEB + disk, Syntax.YAML))
+        assertThat(SpecParser.parse(BASE_SPEC + disk, Syntax.YAML))
                 .isInstanceOfSatisfying(
                         Parsed.class,
                         parsed ->
                                 assertThat(parsed.spec().disks().getFirst().path()).contains(path));
-        assertThat(told(WEB + disk.replace(path, "/srv/web\u200D"))).contains("line 3", "U+200D");
+        assertThat(errorText(BASE_SPEC + disk.replace(path, "/srv/web\u200D"))).contains("line 3", "U+200D");
     }
 }

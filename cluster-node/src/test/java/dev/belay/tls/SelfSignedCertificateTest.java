@@ -16,56 +16,56 @@ import org.junit.jupiter.api.io.TempDir;
 class SelfSignedCertificateTest {
     private static final Instant NOW = Instant.parse("2026-12-01T12:00:00Z");
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
-    private Fingerprint after(Duration time) throws IOException {
-        return SelfSignedCertificate.in(folder, "alpha", "10.0.0.11", NOW.plus(time)).fingerprint();
+    private Fingerprint fingerprintAfter(Duration elapsed) throws IOException {
+        return SelfSignedCertificate.loadOrCreate(directory, "alpha", "10.0.0.11", NOW.plus(elapsed)).fingerprint();
     }
 
     @Test
-    void itStaysTheSameUntilAYearBeforeItsEnd() throws IOException {
-        var first = after(Duration.ZERO);
+    void reusesCertificateUntilOneYearBeforeExpiry() throws IOException {
+        var original = fingerprintAfter(Duration.ZERO);
 
-        assertThat(after(Duration.ofDays(3200))).isEqualTo(first);
-        assertThat(after(Duration.ofDays(3300))).isNotEqualTo(first);
+        assertThat(fingerprintAfter(Duration.ofDays(3200))).isEqualTo(original);
+        assertThat(fingerprintAfter(Duration.ofDays(3300))).isNotEqualTo(original);
     }
 
     @Test
-    void onlyTheNodeReadsItsKey() throws IOException {
-        after(Duration.ZERO);
+    void keyStoreIsReadableOnlyByOwner() throws IOException {
+        fingerprintAfter(Duration.ZERO);
 
         assertThat(
                         PosixFilePermissions.toString(
-                                Files.getPosixFilePermissions(folder.resolve("endpoint.p12"))))
+                                Files.getPosixFilePermissions(directory.resolve("endpoint.p12"))))
                 .isEqualTo("rw-------");
     }
 
     /** Programs on other machines name it as the one to trust. */
     @Test
-    void othersGetTheCertificateWithoutItsKey() throws IOException, CertificateException {
-        var own = after(Duration.ZERO);
+    void exportsCertificateAsPemWithoutKey() throws IOException, CertificateException {
+        var fingerprint = fingerprintAfter(Duration.ZERO);
 
-        try (var in = Files.newInputStream(folder.resolve("endpoint.pem"))) {
+        try (var in = Files.newInputStream(directory.resolve("endpoint.pem"))) {
             assertThat(CertificateFactory.getInstance("X.509").generateCertificates(in))
                     .singleElement()
-                    .satisfies(one -> assertThat(Fingerprint.of(one)).isEqualTo(own));
+                    .satisfies(certificate -> assertThat(Fingerprint.of(certificate)).isEqualTo(fingerprint));
         }
     }
 
     @Test
-    void aDamagedOneIsMadeAnew() throws IOException {
-        var first = after(Duration.ZERO);
-        Files.writeString(folder.resolve("endpoint.p12"), "damaged");
+    void regeneratesDamagedCertificate() throws IOException {
+        var original = fingerprintAfter(Duration.ZERO);
+        Files.writeString(directory.resolve("endpoint.p12"), "damaged");
 
-        assertThat(after(Duration.ZERO)).isNotEqualTo(first);
+        assertThat(fingerprintAfter(Duration.ZERO)).isNotEqualTo(original);
     }
 
     @Test
-    void aFingerprintIsReadHoweverItIsTyped() throws IOException {
-        var first = after(Duration.ZERO);
+    void parsesFingerprintIgnoringCaseAndWhitespace() throws IOException {
+        var original = fingerprintAfter(Duration.ZERO);
 
-        assertThat(Fingerprint.typed(" " + first.toString().toUpperCase(java.util.Locale.ROOT)))
-                .isEqualTo(first);
-        assertThat(first.toString()).matches("([a-z0-9]{4}-)+[a-z0-9]{1,4}");
+        assertThat(Fingerprint.parse(" " + original.toString().toUpperCase(java.util.Locale.ROOT)))
+                .isEqualTo(original);
+        assertThat(original.toString()).matches("([a-z0-9]{4}-)+[a-z0-9]{1,4}");
     }
 }

@@ -17,15 +17,15 @@ class TunnelFirewallTest {
                     new TreeSet<>(List.of(7350, 7360)));
 
     /** The rules that nft got. It stands for the kernel, too. */
-    private final List<String> given = new ArrayList<>();
+    private final List<String> submittedRules = new ArrayList<>();
 
-    private boolean isThere;
-    private boolean works = true;
+    private boolean areRulesInstalled;
+    private boolean nftSucceeds = true;
     private String address = "10.0.0.11";
 
     @Test
-    void onlyTheTunnelReachesTheNodesPorts() {
-        var firewall = new TunnelFirewall((_, _) -> new SystemTools.Printed(true, ""), PORTS);
+    void allowsClusterPortsOnlyThroughTunnel() {
+        var firewall = new TunnelFirewall((_, _) -> new SystemTools.Result(true, ""), PORTS);
 
         assertThat(firewall.rules())
                 .contains(
@@ -38,63 +38,63 @@ class TunnelFirewallTest {
     private TunnelFirewall firewall() {
         return new TunnelFirewall(
                 (rules, _) -> {
-                    given.add(rules);
-                    isThere = works ? rules.contains("chain in") : isThere;
-                    return new SystemTools.Printed(works, "not permitted");
+                    submittedRules.add(rules);
+                    areRulesInstalled = nftSucceeds ? rules.contains("chain in") : areRulesInstalled;
+                    return new SystemTools.Result(nftSucceeds, "not permitted");
                 },
-                new Ports(() -> address, PORTS.tcp(), PORTS.udp(), PORTS.open()),
-                _ -> isThere);
+                new Ports(() -> address, PORTS.tcp(), PORTS.udp(), PORTS.publicPorts()),
+                _ -> areRulesInstalled);
     }
 
     @Test
-    void whoCannotCloseThePortsSaysSo() {
-        works = false;
+    void reportsPortsAsOpenWhenNftFails() {
+        nftSucceeds = false;
         var firewall = firewall();
 
-        firewall.close();
+        firewall.closePorts();
 
-        assertThat(given).hasSize(1);
-        assertThat(firewall.isClosed()).isFalse();
+        assertThat(submittedRules).hasSize(1);
+        assertThat(firewall.arePortsClosed()).isFalse();
     }
 
     /** The node's process was updated, say, and the kernel has the rules of the one before. */
     @Test
-    void portsThatAreClosedAreSaidToBe() {
-        firewall().close();
+    void detectsPortsClosedByPreviousProcess() {
+        firewall().closePorts();
 
-        assertThat(firewall().isClosed()).isTrue();
+        assertThat(firewall().arePortsClosed()).isTrue();
     }
 
     @Test
-    void portsAreClosedAgainWhenTheRulesAreGoneOrOthersAreNeeded() {
+    void reinstallsRulesAfterRemovalOrAddressChange() {
         var firewall = firewall();
-        firewall.close();
-        firewall.close();
-        assertThat(given).as("while nothing changes").hasSize(1);
+        firewall.closePorts();
+        firewall.closePorts();
+        assertThat(submittedRules).as("while nothing changes").hasSize(1);
 
-        isThere = false;
-        firewall.close();
-        assertThat(given).hasSize(2);
+        areRulesInstalled = false;
+        firewall.closePorts();
+        assertThat(submittedRules).hasSize(2);
 
         address = "10.0.0.12";
-        firewall.close();
-        assertThat(given).hasSize(3);
-        assertThat(given.getLast()).contains("10.0.0.12");
+        firewall.closePorts();
+        assertThat(submittedRules).hasSize(3);
+        assertThat(submittedRules.getLast()).contains("10.0.0.12");
     }
 
     /** Whoever finds them closed did not close them itself: that process died before it opened. */
     @Test
-    void portsAreOpenedUntilTheyAreOpen() {
-        firewall().close();
-        var next = firewall();
-        works = false;
-        next.open();
-        assertThat(next.isClosed()).isTrue();
+    void retriesOpeningPortsUntilSuccessful() {
+        firewall().closePorts();
+        var restartedFirewall = firewall();
+        nftSucceeds = false;
+        restartedFirewall.openPorts();
+        assertThat(restartedFirewall.arePortsClosed()).isTrue();
 
-        works = true;
-        next.open();
-        assertThat(next.isClosed()).isFalse();
-        next.open();
-        assertThat(given).as("one to close, a vain one, and one to open").hasSize(3);
+        nftSucceeds = true;
+        restartedFirewall.openPorts();
+        assertThat(restartedFirewall.arePortsClosed()).isFalse();
+        restartedFirewall.openPorts();
+        assertThat(submittedRules).as("one to close, a vain one, and one to open").hasSize(3);
     }
 }

@@ -12,46 +12,46 @@ import org.junit.jupiter.api.io.TempDir;
 
 class TunnelKeyTest {
     /** From RFC 7748, 6.1: Alice's keys. */
-    private static final String SECRET = "dwdtCnMYpX08FsFyUbJmRd9ML4frwJkqsXf7pR25LCo=";
+    private static final String PRIVATE_KEY = "dwdtCnMYpX08FsFyUbJmRd9ML4frwJkqsXf7pR25LCo=";
 
-    private static final String PUBLIC = "hSDwCYkwp1R0i33ctD73Wg2/Og0mOBr066SpjqqbTmo=";
+    private static final String PUBLIC_KEY = "hSDwCYkwp1R0i33ctD73Wg2/Og0mOBr066SpjqqbTmo=";
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     @Test
-    void thePublicHalfFollowsFromTheSecretOne() throws IOException {
-        var file = folder.resolve("key");
-        Files.writeString(file, SECRET + "\n");
+    void derivesPublicKeyFromPrivateKey() throws IOException {
+        var file = directory.resolve("key");
+        Files.writeString(file, PRIVATE_KEY + "\n");
 
-        assertThat(TunnelKey.of(file).inPublic()).isEqualTo(PUBLIC);
+        assertThat(TunnelKey.loadOrCreate(file).publicKey()).isEqualTo(PUBLIC_KEY);
     }
 
     @Test
-    void aNodeKeepsItsKey() throws IOException {
-        var file = folder.resolve("tunnel/key");
-        var made = TunnelKey.of(file);
+    void reloadsExistingKey() throws IOException {
+        var file = directory.resolve("tunnel/key");
+        var createdKey = TunnelKey.loadOrCreate(file);
 
-        assertThat(TunnelKey.of(file).inPublic()).isEqualTo(made.inPublic());
-        assertThat(TunnelKey.random().inPublic()).isNotEqualTo(made.inPublic());
+        assertThat(TunnelKey.loadOrCreate(file).publicKey()).isEqualTo(createdKey.publicKey());
+        assertThat(TunnelKey.random().publicKey()).isNotEqualTo(createdKey.publicKey());
     }
 
     @Test
-    void nobodyElseReadsIt() throws IOException {
-        var file = folder.resolve("tunnel/key");
-        var key = TunnelKey.of(file);
+    void restrictsFilePermissionsAndOmitsKeyFromToString() throws IOException {
+        var file = directory.resolve("tunnel/key");
+        var key = TunnelKey.loadOrCreate(file);
 
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
                 .isEqualTo("rw-------");
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file.getParent())))
                 .isEqualTo("rwx------");
-        assertThat("%s".formatted(key)).doesNotContain(key.inSecret());
+        assertThat("%s".formatted(key)).doesNotContain(key.privateKey());
     }
 
     @Test
-    void whatIsNoKeyIsNotReplacedSilently() throws IOException {
-        var file = folder.resolve("key");
+    void rejectsInvalidKeyFileInsteadOfReplacingIt() throws IOException {
+        var file = directory.resolve("key");
         Files.writeString(file, "dwdtCnMY\n");
 
-        assertThatThrownBy(() -> TunnelKey.of(file)).hasMessageContaining("valid key");
+        assertThatThrownBy(() -> TunnelKey.loadOrCreate(file)).hasMessageContaining("valid key");
     }
 }

@@ -14,7 +14,7 @@ final class AccelOption {
     private Optional<String> accel = Optional.empty();
 
     /** Returns the line for the nodes' configuration. Fails if KVM was chosen and does not work. */
-    String setting(LabOptions.Progress progress) {
+    String configLine(LabOptions.ProgressListener progress) {
         switch (accel.orElse("tcg")) {
             case "tcg" -> {}
             case "kvm" -> requireKvm(progress);
@@ -25,14 +25,14 @@ final class AccelOption {
         return accel.map("belay.qemu.accel = %s\n"::formatted).orElse("");
     }
 
-    private static void requireKvm(LabOptions.Progress progress) {
-        progress.say("Booting the test guest to check KVM.");
-        var failure = LocalKvm.failure();
+    private static void requireKvm(LabOptions.ProgressListener progress) {
+        progress.report("Booting the test guest to check KVM.");
+        var failure = LocalKvm.findFailure();
         if (failure.isPresent()) {
             throw new LabException(
                     failure.get()
                             + "; run `belay doctor` as root for advice, or omit --accel to emulate the guests");
         }
-        progress.say("KVM works, and all guests will use it.");
+        progress.report("KVM works, and all guests will use it.");
     }
 }

@@ -8,25 +8,25 @@ import java.util.List;
  * lab's own bridge is let through, whether Docker is there yet or not.
  */
 final class BridgeFirewall {
-    private static final String PROGRAM = "iptables";
+    private static final String IPTABLES = "iptables";
 
     private BridgeFirewall() {}
 
-    static void letThrough(String bridge) {
-        change("-I", bridge);
+    static void addAcceptRule(String bridge) {
+        changeRule("-I", bridge);
     }
 
-    static void forget(String bridge) {
-        change("-D", bridge);
+    static void removeAcceptRule(String bridge) {
+        changeRule("-D", bridge);
     }
 
-    private static void change(String how, String bridge) {
-        if (!Shell.isInstalled(PROGRAM)) {
+    private static void changeRule(String operation, String bridge) {
+        if (!Shell.isInstalled(IPTABLES)) {
             return; // Then nobody filters with it either.
         }
-        var command = new ArrayList<>(List.of(PROGRAM, "--wait", "10", how, "FORWARD"));
+        var command = new ArrayList<>(List.of(IPTABLES, "--wait", "10", operation, "FORWARD"));
         command.addAll(List.of("-i", bridge, "-o", bridge, "-j", "ACCEPT"));
         // This fails where the kernel lacks such filters, and where there is nothing to delete.
-        Shell.attempt("", command.toArray(String[]::new));
+        Shell.tryRun("", command.toArray(String[]::new));
     }
 }

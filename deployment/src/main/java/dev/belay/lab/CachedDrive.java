@@ -1,6 +1,6 @@
 package dev.belay.lab;
 
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,33 +14,33 @@ import java.util.Optional;
  * device writes them out. That file lies in a second file system, so shutting that one down drops
  * exactly what was not flushed, including overwrites that bypassed the page cache above.
  *
- * @param image holds the second file system
- * @param platter where the second file system is mounted
- * @param mount where the drive's own file system is mounted
+ * @param backingImage holds the second file system
+ * @param backingMountPoint where the second file system is mounted
+ * @param mountPoint where the drive's own file system is mounted
  */
-record CachedDrive(Path image, Path platter, Path mount) {
+record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
     /** From this exit code on, e2fsck could not repair everything. */
-    private static final int NOT_REPAIRED = 4;
+    private static final int FSCK_UNCORRECTED = 4;
 
-    private static final Duration RELEASE = Duration.ofSeconds(3);
+    private static final Duration DETACH_TIMEOUT = Duration.ofSeconds(3);
 
-    private Path disk() {
-        return platter.resolve("disk.img");
+    private Path diskImage() {
+        return backingMountPoint.resolve("disk.img");
     }
 
     /**
      * @param contents an ext4 image, which is moved; empty for a blank drive
      */
     void create(Optional<Path> contents) throws IOException {
-        Files.createDirectories(platter);
-        Files.createDirectories(mount);
+        Files.createDirectories(backingMountPoint);
+        Files.createDirectories(mountPoint);
         // Leaves space for a copy during a repair.
-        format(image, "160G");
-        mountPlatter();
+        format(backingImage, "160G");
+        mountBackingFileSystem();
         contents.ifPresentOrElse(
-                from -> Shell.run("mv", from.toString(), disk().toString()),
-                () -> format(disk(), "64G"));
-        Shell.run("sync", "--file-system", platter.toString());
+                image -> Shell.run("mv", image.toString(), diskImage().toString()),
+                () -> format(diskImage(), "64G"));
+        Shell.run("sync", "--file-system", backingMountPoint.toString());
         mountDisk();
     }
 
@@ -62,60 +62,60 @@ record CachedDrive(Path image, Path platter, Path mount) {
     }
 
     /** The real machine keeps its power, so flushes need not reach its disk. */
-    private void mountPlatter() {
+    private void mountBackingFileSystem() {
         Shell.run(
                 "mount",
                 "-o",
                 "loop,discard,nobarrier,noinit_itable",
-                image.toString(),
-                platter.toString());
+                backingImage.toString(),
+                backingMountPoint.toString());
         // Avoids a second cache. Not every file system supports it.
-        Shell.attempt(
+        Shell.tryRun(
                 "",
                 "losetup",
                 "--direct-io=on",
-                Shell.run("findmnt", "-n", "-o", "SOURCE", "--mountpoint", platter.toString())
+                Shell.run("findmnt", "-n", "-o", "SOURCE", "--mountpoint", backingMountPoint.toString())
                         .strip());
     }
 
     private void mountDisk() {
-        Shell.run("mount", "-o", "loop,discard,noinit_itable", disk().toString(), mount.toString());
+        Shell.run("mount", "-o", "loop,discard,noinit_itable", diskImage().toString(), mountPoint.toString());
     }
 
     /** Drops all unflushed writes, and mounts what is left. */
     void cutPower() {
-        FileSystemShutdown.of(platter);
-        FileSystemShutdown.of(mount);
+        FileSystemShutdown.shutDown(backingMountPoint);
+        FileSystemShutdown.shutDown(mountPoint);
         unmount();
-        detach(image, RELEASE);
-        mountPlatter();
+        detachLoopDevice(backingImage, DETACH_TIMEOUT);
+        mountBackingFileSystem();
         mountDisk();
     }
 
     /** Repairs the file system after it has failed. */
     void repair() {
-        Shell.attempt("", "umount", "--lazy", mount.toString());
-        detach(disk(), Duration.ZERO);
-        var check = Shell.attempt("", "e2fsck", "-f", "-y", disk().toString());
-        if (check.code() >= NOT_REPAIRED) {
+        Shell.tryRun("", "umount", "--lazy", mountPoint.toString());
+        detachLoopDevice(diskImage(), Duration.ZERO);
+        var fsckResult = Shell.tryRun("", "e2fsck", "-f", "-y", diskImage().toString());
+        if (fsckResult.exitCode() >= FSCK_UNCORRECTED) {
             throw new LabException(
                     "cannot repair the disk at %s: %s%s"
-                            .formatted(mount, check.out(), check.err()));
+                            .formatted(mountPoint, fsckResult.out(), fsckResult.err()));
         }
-        Shell.run("sync", "--file-system", platter.toString());
+        Shell.run("sync", "--file-system", backingMountPoint.toString());
         mountDisk();
     }
 
     void unmount() {
-        Shell.attempt("", "umount", "--lazy", mount.toString(), platter.toString());
+        Shell.tryRun("", "umount", "--lazy", mountPoint.toString(), backingMountPoint.toString());
     }
 
     /**
      * While a process has a file open, mounting the same image would return the failed file system.
      */
-    private static void detach(Path file, Duration patience) {
-        if (!Waiting.until(
-                patience,
+    private static void detachLoopDevice(Path file, Duration timeout) {
+        if (!Await.until(
+                timeout,
                 20,
                 () -> Shell.run("losetup", "--associated", file.toString()).isBlank())) {
             Shell.run("cp", "--sparse=always", file.toString(), file + ".new");

@@ -12,7 +12,7 @@ import picocli.CommandLine.Spec;
 
 /** What all subcommands take. */
 final class CommonOptions {
-    static final String DEFAULT_NAME = "lab";
+    static final String DEFAULT_LAB_NAME = "lab";
 
     @Spec(Spec.Target.MIXEE)
     private CommandSpec spec = CommandSpec.create();
@@ -20,30 +20,30 @@ final class CommonOptions {
     @Option(
             names = {"--name", "--lab"},
             paramLabel = "LAB",
-            defaultValue = DEFAULT_NAME,
+            defaultValue = DEFAULT_LAB_NAME,
             description = "Lab name (default: ${DEFAULT-VALUE}).")
-    String name = DEFAULT_NAME;
+    String labName = DEFAULT_LAB_NAME;
 
     @Option(names = "--json", description = "Print the result as JSON.")
-    private boolean json;
+    private boolean jsonOutput;
 
-    final Elapsed progress = new Elapsed(System.err);
+    final TimedProgress progress = new TimedProgress(System.err);
 
-    Lab lab() {
-        return Lab.open(name).saying(progress);
+    Lab openLab() {
+        return Lab.open(labName).withProgress(progress);
     }
 
     PrintWriter out() {
         return spec.commandLine().getOut();
     }
 
-    ObjectNode object() {
+    ObjectNode newJsonObject() {
         return LabStore.JSON.createObjectNode();
     }
 
     int print(JsonNode json, String text) {
         try {
-            out().println(this.json ? LabStore.JSON.writeValueAsString(json) : text);
+            out().println(this.jsonOutput ? LabStore.JSON.writeValueAsString(json) : text);
             out().flush();
             return 0;
         } catch (JsonProcessingException e) {
@@ -52,22 +52,22 @@ final class CommonOptions {
     }
 
     /** The usual outcome of a fault: what was done to which node. */
-    int done(String node, String action, String text) {
-        return print(object().put("name", name).put("node", node).put("action", action), text);
+    int printAction(String node, String action, String text) {
+        return print(newJsonObject().put("name", labName).put("node", node).put("action", action), text);
     }
 
     /** What a fault did, and when. */
-    int done(String node, String action, String text, Instant at) {
+    int printAction(String node, String action, String text, Instant killedAt) {
         return print(
-                object().put("name", name)
+                newJsonObject().put("name", labName)
                         .put("node", node)
                         .put("action", action)
-                        .put("killedAt", at.toEpochMilli()),
-                text + " at " + at);
+                        .put("killedAt", killedAt.toEpochMilli()),
+                text + " at " + killedAt);
     }
 
     /** The node that a subcommand is about. */
-    static final class Node {
+    static final class NodeArgument {
         @Parameters(paramLabel = "NODE", description = "Node name, as shown by `belay lab status`.")
         String name = "";
     }

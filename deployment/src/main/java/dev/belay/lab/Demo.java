@@ -37,14 +37,14 @@ public final class Demo implements Callable<Integer> {
     /** The demo cuts the same server's power three times within a minute, and goes on using it. */
     private static final String NO_QUARANTINE = "belay.calm.cool-down = 1s";
 
-    private static final Duration GUEST_PATIENCE = Duration.ofSeconds(90);
-    private static final Duration LOOK_AROUND = Duration.ofSeconds(2);
-    private static final Duration REPORT_PATIENCE = Duration.ofSeconds(5);
+    private static final Duration GUEST_TIMEOUT = Duration.ofSeconds(90);
+    private static final Duration OBSERVATION_TIME = Duration.ofSeconds(2);
+    private static final Duration REPORT_TIMEOUT = Duration.ofSeconds(5);
     private static final int LOG_LINES = 8;
-    private static final int LINE_LENGTH = 300;
-    private static final int LINES = 20;
-    private static final long LOOK_MILLIS = 10;
-    private static final DateTimeFormatter CLOCK = DateTimeFormatter.ofPattern("HH:mm:ss.SSS");
+    private static final int MAX_LINE_LENGTH = 300;
+    private static final int RECORD_COUNT = 20;
+    private static final long POLL_MILLIS = 10;
+    private static final DateTimeFormatter TIME_FORMAT = DateTimeFormatter.ofPattern("HH:mm:ss.SSS");
 
     @Option(names = "--keep", description = "Leave the lab running afterward.")
     private boolean keep;
@@ -54,140 +54,140 @@ public final class Demo implements Callable<Integer> {
             paramLabel = "LAB",
             defaultValue = "demo",
             description = "Lab name (default: ${DEFAULT-VALUE}).")
-    private String name = "demo";
+    private String labName = "demo";
 
     @Mixin private AccelOption accel = new AccelOption();
 
     private final PrintStream out = System.out;
-    private final AtomicBoolean finished = new AtomicBoolean();
+    private final AtomicBoolean skipCleanup = new AtomicBoolean();
 
     @Override
     public Integer call() {
-        var settings = accel.setting(this::say) + NO_QUARANTINE;
-        say(
+        var settings = accel.configLine(this::print) + NO_QUARANTINE;
+        print(
                 "Belay demo: VM failover in a lab cluster of two servers and a witness on this machine.");
-        say("Each node runs in its own network namespace. The VMs are real QEMU guests.");
-        say("Quarantine of repeatedly failing servers is disabled for this demo.");
-        OtherWork.much(Set.of(ProcessHandle.current().pid()))
-                .ifPresent(busy -> {
-                    say(busy);
-                    say(
+        print("Each node runs in its own network namespace. The VMs are real QEMU guests.");
+        print("Quarantine of repeatedly failing servers is disabled for this demo.");
+        BackgroundLoad.warningIfHigh(Set.of(ProcessHandle.current().pid()))
+                .ifPresent(loadWarning -> {
+                    print(loadWarning);
+                    print(
                             "The demo will be slower and may fail. For best results, run it on an idle machine.");
                 });
-        finished.set(keep);
-        Runtime.getRuntime().addShutdownHook(Thread.ofPlatform().unstarted(this::tidyUp));
+        skipCleanup.set(keep);
+        Runtime.getRuntime().addShutdownHook(Thread.ofPlatform().unstarted(this::cleanUp));
         try {
             var options =
-                    LabOptions.of(name, 2, 1)
+                    LabOptions.of(labName, 2, 1)
                             .withSettings(settings)
                             .withKeepFailed(keep)
-                            .withProgress(this::say);
-            show(Lab.up(keep ? options : options.boundToThisProcess()));
+                            .withProgress(this::print);
+            run(Lab.up(keep ? options : options.boundToThisProcess()));
         } catch (LabException e) {
-            lastWords();
+            printDiagnostics();
             throw e;
         } finally {
-            tidyUp();
-            howToGoOn();
+            cleanUp();
+            printNextSteps();
         }
         return 0;
     }
 
     /** Removes the lab once, whether the demo succeeds, fails or is ended with Ctrl-C. */
-    private void tidyUp() {
-        if (finished.compareAndSet(false, true)) {
-            mine().ifPresent(lab -> {
+    private void cleanUp() {
+        if (skipCleanup.compareAndSet(false, true)) {
+            ownedLab().ifPresent(lab -> {
                 lab.down();
-                say("Removed the lab and all its processes, namespaces, bridges and files.");
+                print("Removed the lab and all its processes, namespaces, bridges and files.");
             });
         }
     }
 
-    private void howToGoOn() {
-        if (keep && mine().isPresent()) {
-            say("The lab is still up. Inspect:  belay lab status --name " + name);
-            say("                               belay vm show " + VM + " --lab " + name);
-            say("To remove it:                  belay lab down --name " + name);
+    private void printNextSteps() {
+        if (keep && ownedLab().isPresent()) {
+            print("The lab is still up. Inspect:  belay lab status --name " + labName);
+            print("                               belay vm show " + VM + " --lab " + labName);
+            print("To remove it:                  belay lab down --name " + labName);
         }
     }
 
     /** Prints the end of each node's log, as the logs go with the lab. */
-    private void lastWords() {
-        var lab = mine();
+    private void printDiagnostics() {
+        var lab = ownedLab();
         if (lab.isEmpty()) {
             return;
         }
-        OtherWork.much(own(lab.get()))
-                .ifPresent(busy -> {
-                    say("The demo failed, possibly because of high CPU load. " + busy);
-                    say("Try again when the machine is idle.");
+        BackgroundLoad.warningIfHigh(ownPids(lab.get()))
+                .ifPresent(loadWarning -> {
+                    print("The demo failed, possibly because of high CPU load. " + loadWarning);
+                    print("Try again when the machine is idle.");
                 });
         for (var node : lab.get().nodes()) {
-            say("Last log lines from " + node + ":");
-            lab.get().lastLogLines(node, LOG_LINES).forEach(line -> say("    " + shortened(line)));
+            print("Last log lines from " + node + ":");
+            lab.get().lastLogLines(node, LOG_LINES).forEach(line -> print("    " + truncate(line)));
         }
     }
 
-    private static Set<Long> own(Lab lab) {
-        var own = new HashSet<>(Set.of(ProcessHandle.current().pid()));
-        lab.nodes().stream().flatMap(node -> lab.processIds(node).stream()).forEach(own::add);
-        return own;
+    private static Set<Long> ownPids(Lab lab) {
+        var pids = new HashSet<>(Set.of(ProcessHandle.current().pid()));
+        lab.nodes().stream().flatMap(node -> lab.processIds(node).stream()).forEach(pids::add);
+        return pids;
     }
 
-    private static String shortened(String line) {
-        return line.length() <= LINE_LENGTH ? line : line.substring(0, LINE_LENGTH) + "…";
+    private static String truncate(String line) {
+        return line.length() <= MAX_LINE_LENGTH ? line : line.substring(0, MAX_LINE_LENGTH) + "…";
     }
 
     /**
      * The demo's own lab. One of the same name may be somebody else's, who is not to be disturbed.
      */
-    private Optional<Lab> mine() {
-        return Lab.ownedByThisProcess(name, LabStore.defaultHome());
+    private Optional<Lab> ownedLab() {
+        return Lab.ownedByThisProcess(labName, LabStore.defaultHome());
     }
 
-    private void show(Lab lab) {
-        say("All nodes are ready: " + String.join(", ", lab.nodes()) + ".");
-        say(
+    private void run(Lab lab) {
+        print("All nodes are ready: " + String.join(", ", lab.nodes()) + ".");
+        print(
                 "Part 1: automatic restart. Creating VM '"
                         + VM
                         + "' with a mirrored disk at protection level 'restart'.");
-        var guest = lab.vm(TestVm.of(VM).withDisk(TestVm.Disk.MIRRORED).withAwait(GUEST_PATIENCE));
+        var guest = lab.createVm(TestVm.of(VM).withDisk(TestVm.Disk.MIRRORED).withBootTimeout(GUEST_TIMEOUT));
         try (var client = new EchoClient(guest.address())) {
             client.start();
-            await("a reply from the guest", GUEST_PATIENCE, () -> client.seen().replies() > 0);
-            say(
+            await("a reply from the guest", GUEST_TIMEOUT, () -> client.stats().replies() > 0);
+            print(
                     "A test client is sending a request to the VM at "
                             + guest.address()
                             + " every 50 ms.");
-            var first = running(lab);
-            say("The VM is running on " + first.node() + " (QEMU PID " + first.pid() + ").");
-            await("the disk to be mirrored", GUEST_PATIENCE, () -> copy(lab).isPresent());
-            say(
-                    copy(lab).orElse("")
+            var original = requireSingleQemu(lab);
+            print("The VM is running on " + original.node() + " (QEMU PID " + original.pid() + ").");
+            await("the disk to be mirrored", GUEST_TIMEOUT, () -> mirrorServer(lab).isPresent());
+            print(
+                    mirrorServer(lab).orElse("")
                             + " holds a synchronous mirror of the VM's disk. There is no shared storage.");
-            var lines = new GuestLines(guest.address());
-            say("The guest has written " + lines.append(LINES) + " test records to its disk.");
-            Shell.pause(LOOK_AROUND.toMillis());
-            var before = client.seen();
-            say(
-                    before.replies()
+            var records = new GuestRecords(guest.address());
+            print("The guest has written " + records.append(RECORD_COUNT) + " test records to its disk.");
+            Shell.sleep(OBSERVATION_TIME.toMillis());
+            var statsBeforeCut = client.stats();
+            print(
+                    statsBeforeCut.replies()
                             + " replies received so far. Cutting power to "
-                            + first.node()
+                            + original.node()
                             + ".");
-            failOver(lab, client, first);
-            say("Test records on disk after the failover: " + lines.count() + " of " + LINES + ".");
-            say("Powering " + first.node() + " back on.");
-            lab.start(first.node());
+            cutPowerAndReportFailover(lab, client, original);
+            print("Test records on disk after the failover: " + records.count() + " of " + RECORD_COUNT + ".");
+            print("Powering " + original.node() + " back on.");
+            lab.start(original.node());
         }
-        lab.awaitReady(GUEST_PATIENCE);
+        lab.awaitReady(GUEST_TIMEOUT);
         lab.delete("/api/v1/vms/" + VM + "?force=true");
-        new DemoLockstep(lab, this::say).show();
-        if (lab.hasDisks()) {
-            new DemoComponent(lab, this::say).show();
+        new LockstepDemo(lab, this::print).run();
+        if (lab.hasDedicatedDisks()) {
+            new DiskFailureDemo(lab, this::print).run();
         }
     }
 
-    private static Optional<String> copy(Lab lab) {
+    private static Optional<String> mirrorServer(Lab lab) {
         return lab.get("/api/v1/vms/" + VM)
                 .filter(vm -> vm.path("state").asText().equals("Running"))
                 .map(vm -> vm.path("secondary"))
@@ -195,116 +195,116 @@ public final class Demo implements Callable<Integer> {
                 .map(JsonNode::asText);
     }
 
-    private void failOver(Lab lab, EchoClient client, Lab.Qemu first) {
-        var before = client.seen().replies();
-        var killedAt = lab.kill(first.node());
-        client.mark(killedAt);
-        say(
+    private void cutPowerAndReportFailover(Lab lab, EchoClient client, Lab.Qemu original) {
+        var repliesBeforeCut = client.stats().replies();
+        var killedAt = lab.kill(original.node());
+        client.markFault(killedAt);
+        print(
                 "Server "
-                        + first.node()
+                        + original.node()
                         + " lost power at "
-                        + clock(killedAt)
+                        + formatTime(killedAt)
                         + ": its links are down and all its processes were killed.");
-        await("the VM to restart", GUEST_PATIENCE, () -> !lab.qemus(VM).isEmpty());
-        var second = running(lab);
-        var started = second.started();
-        say(
+        await("the VM to restart", GUEST_TIMEOUT, () -> !lab.qemus(VM).isEmpty());
+        var replacement = requireSingleQemu(lab);
+        var launchedAt = replacement.startedAt();
+        print(
                 "The VM restarted on "
-                        + second.node()
+                        + replacement.node()
                         + " (QEMU PID "
-                        + second.pid()
+                        + replacement.pid()
                         + "). The guest is booting.");
-        await("a reply", GUEST_PATIENCE, () -> client.seen().firstAfterMark().isPresent());
-        var after = client.seen();
-        var reply = after.firstAfterMark().orElseThrow();
-        say("The guest is responding again, now on " + second.node() + ".");
-        Shell.pause(LOOK_AROUND.toMillis());
-        after = client.seen();
-        timeline(lab, killedAt);
-        say(
+        await("a reply", GUEST_TIMEOUT, () -> client.stats().firstReplyAfterFault().isPresent());
+        var stats = client.stats();
+        var firstReplyAt = stats.firstReplyAfterFault().orElseThrow();
+        print("The guest is responding again, now on " + replacement.node() + ".");
+        Shell.sleep(OBSERVATION_TIME.toMillis());
+        stats = client.stats();
+        printTimeline(lab, killedAt);
+        print(
                 "Time from power cut until the new QEMU process was launched: "
-                        + seconds(killedAt, started));
+                        + formatSeconds(killedAt, launchedAt));
 
-        say(
+        print(
                 "Replies: "
-                        + before
+                        + repliesBeforeCut
                         + " before the power cut, "
-                        + (after.replies() - before)
+                        + (stats.replies() - repliesBeforeCut)
                         + " after"
-                        + (after.wrong() == 0
+                        + (stats.wrongReplies() == 0
                                 ? ", all correct."
-                                : "; INCORRECT: " + after.wrong()));
-        after.lastBeforeSilence()
-                .ifPresent(last -> say("Downtime seen by the client: " + seconds(last, reply)));
+                                : "; INCORRECT: " + stats.wrongReplies()));
+        stats.lastReplyBeforeFault()
+                .ifPresent(lastReplyAt -> print("Downtime seen by the client: " + formatSeconds(lastReplyAt, firstReplyAt)));
     }
 
-    private static Lab.Qemu running(Lab lab) {
-        var found = lab.qemus(VM);
-        if (found.isEmpty()) {
+    private static Lab.Qemu requireSingleQemu(Lab lab) {
+        var qemus = lab.qemus(VM);
+        if (qemus.isEmpty()) {
             throw new LabException("VM " + VM + " is not running on any server");
         }
-        if (found.size() > 1) {
+        if (qemus.size() > 1) {
             throw new LabException(
                     "VM "
                             + VM
                             + " is running simultaneously on "
-                            + String.join(", ", found.stream().map(Lab.Qemu::node).toList())
+                            + String.join(", ", qemus.stream().map(Lab.Qemu::node).toList())
                             + "; this is a split brain and must never happen");
         }
-        return found.getFirst();
+        return qemus.getFirst();
     }
 
     // --- the failover as Belay itself reports it ---
 
-    private void timeline(Lab lab, Instant killedAt) {
-        var report = report(lab);
+    private void printTimeline(Lab lab, Instant killedAt) {
+        var report = latestFailoverReport(lab);
         if (report.isEmpty()) {
-            say("(No failover report is available.)");
+            print("(No failover report is available.)");
             return;
         }
-        var last = report.get();
-        say(
+        var failover = report.get();
+        print(
                 "Failover from %s to %s (cause: %s), timed from the power cut:"
                         .formatted(
-                                last.path("from").asText(),
-                                last.path("to").asText(),
-                                last.path("cause").asText()));
-        line("ELAPSED", "NODE", "STEP", "DURATION");
-        for (var step : last.path("steps")) {
-            var at = instant(step.path("at"));
-            var after =
+                                failover.path("from").asText(),
+                                failover.path("to").asText(),
+                                failover.path("cause").asText()));
+        printRow("ELAPSED", "NODE", "STEP", "DURATION");
+        for (var step : failover.path("steps")) {
+            var at = parseInstant(step.path("at"));
+            var elapsed =
                     at.map(time -> "+" + Duration.between(killedAt, time).toMillis() + " ms")
                             .orElse("(+" + step.path("afterMs").asText() + " ms)");
-            var took = step.path("tookMs");
-            line(
-                    after,
+            var duration = step.path("tookMs");
+            printRow(
+                    elapsed,
                     step.path("where").asText(),
                     step.path("what").asText(),
-                    took.isNumber() ? took.asText() + " ms" : "");
+                    duration.isNumber() ? duration.asText() + " ms" : "");
         }
     }
 
-    private void line(String after, String where, String what, String took) {
-        say(
-                String.format(Locale.ROOT, "  %14s  %-10s %-56s %9s", after, where, what, took)
+    private void printRow(String elapsed, String node, String step, String duration) {
+        print(
+                String.format(Locale.ROOT, "  %14s  %-10s %-56s %9s", elapsed, node, step, duration)
                         .stripTrailing());
     }
 
     /** The newest failover. Its report may be written a moment after the guest is back. */
-    private static Optional<JsonNode> report(Lab lab) {
-        var deadline = TimeMark.after(REPORT_PATIENCE);
+    private static Optional<JsonNode> latestFailoverReport(Lab lab) {
+        var deadline = TimeMark.after(REPORT_TIMEOUT);
         do {
-            var answer = lab.get("/api/v1/vms/" + VM + "/failovers");
-            if (answer.isPresent() && answer.get().isArray() && !answer.get().isEmpty()) {
-                return Optional.of(answer.get().get(answer.get().size() - 1));
+            var response = lab.get("/api/v1/vms/" + VM + "/failovers");
+            if (response.isPresent() && response.get().isArray() && !response.get().isEmpty()) {
+                return Optional.of(response.get().get(response.get().size() - 1));
             }
-            Shell.pause(200);
+            Shell.sleep(200);
         } while (!deadline.hasPassed());
         return Optional.empty();
     }
 
     /** A time in ISO 8601 or in milliseconds. */
-    static Optional<Instant> instant(JsonNode value) {
+    static Optional<Instant> parseInstant(JsonNode value) {
         if (value.isNumber()) {
             return Optional.of(Instant.ofEpochMilli(value.asLong()));
         }
@@ -318,35 +318,35 @@ public final class Demo implements Callable<Integer> {
     // --- small things ---
 
     private static void await(
-            String what, Duration patience, java.util.function.BooleanSupplier done) {
-        await(what, patience, LOOK_MILLIS, done);
+            String description, Duration timeout, java.util.function.BooleanSupplier condition) {
+        await(description, timeout, POLL_MILLIS, condition);
     }
 
     static void await(
-            String what,
-            Duration patience,
-            long lookMillis,
-            java.util.function.BooleanSupplier done) {
-        var deadline = TimeMark.after(patience);
-        while (!done.getAsBoolean()) {
+            String description,
+            Duration timeout,
+            long pollMillis,
+            java.util.function.BooleanSupplier condition) {
+        var deadline = TimeMark.after(timeout);
+        while (!condition.getAsBoolean()) {
             if (deadline.hasPassed()) {
                 throw new LabException(
-                        "timed out waiting for " + what + " after " + patience.toSeconds() + " s");
+                        "timed out waiting for " + description + " after " + timeout.toSeconds() + " s");
             }
-            Shell.pause(lookMillis);
+            Shell.sleep(pollMillis);
         }
     }
 
-    private static String seconds(Instant from, Instant to) {
+    private static String formatSeconds(Instant from, Instant to) {
         return String.format(Locale.ROOT, "%.2f s", Duration.between(from, to).toMillis() / 1000.0);
     }
 
-    private static String clock(Instant at) {
-        return CLOCK.format(at.atZone(ZoneId.systemDefault()));
+    private static String formatTime(Instant at) {
+        return TIME_FORMAT.format(at.atZone(ZoneId.systemDefault()));
     }
 
-    private synchronized void say(String text) {
-        out.println(CLOCK.format(LocalTime.now()) + "  " + text);
+    private synchronized void print(String text) {
+        out.println(TIME_FORMAT.format(LocalTime.now()) + "  " + text);
         out.flush();
     }
 }

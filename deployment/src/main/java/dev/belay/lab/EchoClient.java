@@ -15,21 +15,21 @@ import java.util.Optional;
  */
 public final class EchoClient implements AutoCloseable {
     private static final int PORT = 7;
-    private static final int CONNECT_MILLIS = 250;
-    private static final int REPLY_MILLIS = 500;
-    private static final int PAUSE_MILLIS = 50;
+    private static final int CONNECT_TIMEOUT_MILLIS = 250;
+    private static final int REPLY_TIMEOUT_MILLIS = 500;
+    private static final int INTERVAL_MILLIS = 50;
 
     private final String address;
     private final Thread thread;
     private volatile boolean closed;
 
     private long replies;
-    private long wrong;
+    private long wrongReplies;
     private long connections;
-    private Optional<Instant> last = Optional.empty();
-    private Optional<Instant> mark = Optional.empty();
-    private Optional<Instant> lastBeforeSilence = Optional.empty();
-    private Optional<Instant> firstAfterMark = Optional.empty();
+    private Optional<Instant> lastReplyAt = Optional.empty();
+    private Optional<Instant> faultAt = Optional.empty();
+    private Optional<Instant> lastReplyBeforeFault = Optional.empty();
+    private Optional<Instant> firstReplyAfterFault = Optional.empty();
 
     public EchoClient(String address) {
         this.address = address;
@@ -39,29 +39,29 @@ public final class EchoClient implements AutoCloseable {
     /**
      * What was seen so far.
      *
-     * @param wrong replies that were not the line sent
-     * @param firstAfterMark the first reply on a connection made after {@link #mark}
-     * @param lastBeforeSilence the last reply on an earlier one
+     * @param wrongReplies replies that were not the line sent
+     * @param firstReplyAfterFault the first reply on a connection made after {@link #faultAt}
+     * @param lastReplyBeforeFault the last reply on an earlier one
      */
-    public record Seen(
+    public record Stats(
             long replies,
-            long wrong,
+            long wrongReplies,
             long connections,
-            Optional<Instant> lastBeforeSilence,
-            Optional<Instant> firstAfterMark) {}
+            Optional<Instant> lastReplyBeforeFault,
+            Optional<Instant> firstReplyAfterFault) {}
 
     public void start() {
         thread.start();
     }
 
     /** From now on the first reply on a new connection is looked for. */
-    public synchronized void mark(Instant at) {
-        mark = Optional.of(at);
+    public synchronized void markFault(Instant at) {
+        faultAt = Optional.of(at);
     }
 
-    public synchronized Seen seen() {
-        return new Seen(
-                replies, wrong, connections, lastBeforeSilence.or(() -> last), firstAfterMark);
+    public synchronized Stats stats() {
+        return new Stats(
+                replies, wrongReplies, connections, lastReplyBeforeFault.or(() -> lastReplyAt), firstReplyAfterFault);
     }
 
     @Override
@@ -73,33 +73,33 @@ public final class EchoClient implements AutoCloseable {
     private void run() {
         try {
             while (!closed) {
-                talk();
-                Thread.sleep(PAUSE_MILLIS);
+                runConnection();
+                Thread.sleep(INTERVAL_MILLIS);
             }
         } catch (InterruptedException e) {
             closed = true;
         }
     }
 
-    private void talk() {
+    private void runConnection() {
         try (var socket = new Socket()) {
-            socket.connect(new InetSocketAddress(address, PORT), CONNECT_MILLIS);
-            socket.setSoTimeout(REPLY_MILLIS);
+            socket.connect(new InetSocketAddress(address, PORT), CONNECT_TIMEOUT_MILLIS);
+            socket.setSoTimeout(REPLY_TIMEOUT_MILLIS);
             socket.setTcpNoDelay(true);
-            var connected = Instant.now();
+            var connectedAt = Instant.now();
             var in =
                     new BufferedReader(
                             new InputStreamReader(
                                     socket.getInputStream(), StandardCharsets.US_ASCII));
-            for (long number = 1; !closed; number++) {
-                var line = "line " + number;
+            for (long sequence = 1; !closed; sequence++) {
+                var line = "line " + sequence;
                 socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
                 var reply = in.readLine();
                 if (reply == null) {
                     return;
                 }
-                note(reply.equals(number + " " + line), number == 1, connected);
-                Thread.sleep(PAUSE_MILLIS);
+                recordReply(reply.equals(sequence + " " + line), sequence == 1, connectedAt);
+                Thread.sleep(INTERVAL_MILLIS);
             }
         } catch (IOException e) {
             // Nobody is there at the moment, and that is what is measured.
@@ -108,17 +108,17 @@ public final class EchoClient implements AutoCloseable {
         }
     }
 
-    private synchronized void note(boolean right, boolean first, Instant connected) {
+    private synchronized void recordReply(boolean isCorrect, boolean isNewConnection, Instant connectedAt) {
         var now = Instant.now();
         replies++;
-        wrong += right ? 0 : 1;
-        connections += first ? 1 : 0;
+        wrongReplies += isCorrect ? 0 : 1;
+        connections += isNewConnection ? 1 : 0;
         // A reply that was still on its way when the power went is not the new guest's.
-        var after = mark.isPresent() && connected.isAfter(mark.get());
-        if (after && firstAfterMark.isEmpty()) {
-            firstAfterMark = Optional.of(now);
-            lastBeforeSilence = last;
+        var isAfterFault = faultAt.isPresent() && connectedAt.isAfter(faultAt.get());
+        if (isAfterFault && firstReplyAfterFault.isEmpty()) {
+            firstReplyAfterFault = Optional.of(now);
+            lastReplyBeforeFault = lastReplyAt;
         }
-        last = Optional.of(now);
+        lastReplyAt = Optional.of(now);
     }
 }

@@ -13,9 +13,9 @@ final class FaultCommands {
     private FaultCommands() {}
 
     /** A command that acts on one node of a lab. */
-    abstract static class OnNode implements Callable<Integer> {
+    abstract static class NodeFaultCommand implements Callable<Integer> {
         @Mixin CommonOptions common = new CommonOptions();
-        @Mixin CommonOptions.Node node = new CommonOptions.Node();
+        @Mixin CommonOptions.NodeArgument node = new CommonOptions.NodeArgument();
     }
 
     @Command(
@@ -24,23 +24,23 @@ final class FaultCommands {
                 "Cut a node's power: silently drop its links, then kill all its processes.",
                 "Its disks are kept. Use `belay lab start` to power it on again."
             })
-    static final class Kill extends OnNode {
+    static final class Kill extends NodeFaultCommand {
 
         @Option(
                 names = "--process",
                 description = "Kill all processes on the node, but leave its links up.")
-        private boolean process;
+        private boolean processesOnly;
 
         @Override
         public Integer call() {
-            var lab = common.lab();
-            if (process) {
-                var at = lab.killProcesses(node.name);
-                return common.done(
-                        node.name, "kill-process", "all processes on " + node.name + " killed", at);
+            var lab = common.openLab();
+            if (processesOnly) {
+                var faultTime = lab.killProcesses(node.name);
+                return common.printAction(
+                        node.name, "kill-process", "all processes on " + node.name + " killed", faultTime);
             }
-            var at = lab.kill(node.name);
-            return common.done(node.name, "kill", "power to " + node.name + " cut", at);
+            var faultTime = lab.kill(node.name);
+            return common.printAction(node.name, "kill", "power to " + node.name + " cut", faultTime);
         }
     }
 
@@ -50,12 +50,12 @@ final class FaultCommands {
                 "Shut down a node gracefully, after migrating or shutting down its VMs.",
                 "Waits until the node is off. Use `belay lab start` to power it on again."
             })
-    static final class ShutDown extends OnNode {
+    static final class ShutDown extends NodeFaultCommand {
 
         @Override
         public Integer call() {
-            var at = common.lab().shutDown(node.name);
-            return common.done(node.name, "shutdown", node.name + " shut down", at);
+            var faultTime = common.openLab().shutDown(node.name);
+            return common.printAction(node.name, "shutdown", node.name + " shut down", faultTime);
         }
     }
 
@@ -65,7 +65,7 @@ final class FaultCommands {
                 "Kill a node's JVM. A supervisor restarts it immediately, as systemd would.",
                 "If the node's lease expires first, its VMs pause until it is back."
             })
-    static final class Crash extends OnNode {
+    static final class Crash extends NodeFaultCommand {
 
         @Option(
                 names = "--no-restart",
@@ -74,33 +74,33 @@ final class FaultCommands {
 
         @Override
         public Integer call() {
-            var lab = common.lab();
-            var at = noRestart ? lab.crashForGood(node.name) : lab.crash(node.name);
-            return common.done(node.name, "crash", "JVM on " + node.name + " killed", at);
+            var lab = common.openLab();
+            var faultTime = noRestart ? lab.crashWithoutRestart(node.name) : lab.crash(node.name);
+            return common.printAction(node.name, "crash", "JVM on " + node.name + " killed", faultTime);
         }
     }
 
     @Command(
             name = "pause",
             description = "Pause all processes on a node (SIGSTOP).")
-    static final class Pause extends OnNode {
+    static final class Pause extends NodeFaultCommand {
 
         @Override
         public Integer call() {
-            common.lab().pause(node.name);
-            return common.done(node.name, "pause", "all processes on " + node.name + " paused");
+            common.openLab().pause(node.name);
+            return common.printAction(node.name, "pause", "all processes on " + node.name + " paused");
         }
     }
 
     @Command(
             name = "resume",
             description = "Resume a paused node (SIGCONT).")
-    static final class Resume extends OnNode {
+    static final class Resume extends NodeFaultCommand {
 
         @Override
         public Integer call() {
-            common.lab().resume(node.name);
-            return common.done(node.name, "resume", "all processes on " + node.name + " resumed");
+            common.openLab().resume(node.name);
+            return common.printAction(node.name, "resume", "all processes on " + node.name + " resumed");
         }
     }
 
@@ -110,12 +110,12 @@ final class FaultCommands {
                 "Silently drop a node's cluster traffic.",
                 "The node's API and VMs remain reachable on the client network."
             })
-    static final class Cut extends OnNode {
+    static final class Cut extends NodeFaultCommand {
 
         @Option(
                 names = "--direction",
                 defaultValue = "both",
-                converter = Words.DirectionWord.class,
+                converter = LabConverters.DirectionConverter.class,
                 description = {"Traffic to drop: in, out or both", "(default: ${DEFAULT-VALUE})."})
         private Lab.Direction direction = Lab.Direction.BOTH;
 
@@ -123,33 +123,33 @@ final class FaultCommands {
                 names = "--from",
                 paramLabel = "NODE",
                 description = "Only drop traffic between the node and this peer.")
-        private Optional<String> other = Optional.empty();
+        private Optional<String> peer = Optional.empty();
 
         @Override
         public Integer call() {
-            if (other.isPresent()) {
-                common.lab().cut(node.name, other.get(), direction);
-                return common.done(
+            if (peer.isPresent()) {
+                common.openLab().cut(node.name, peer.get(), direction);
+                return common.printAction(
                         node.name,
                         "cut",
                         switch (direction) {
                             case IN ->
                                     node.name
                                             + " no longer receives cluster traffic from "
-                                            + other.get();
+                                            + peer.get();
                             case OUT ->
-                                    other.get()
+                                    peer.get()
                                             + " no longer receives cluster traffic from "
                                             + node.name;
                             case BOTH ->
                                     node.name
                                             + " and "
-                                            + other.get()
+                                            + peer.get()
                                             + " are cut off from each other; other nodes are unaffected";
                         });
             }
-            common.lab().cut(node.name, direction);
-            return common.done(
+            common.openLab().cut(node.name, direction);
+            return common.printAction(
                     node.name,
                     "cut",
                     switch (direction) {
@@ -167,12 +167,12 @@ final class FaultCommands {
     @Command(
             name = "heal",
             description = "Restore a node's cluster link, undoing all cuts.")
-    static final class Heal extends OnNode {
+    static final class Heal extends NodeFaultCommand {
 
         @Override
         public Integer call() {
-            common.lab().heal(node.name);
-            return common.done(
+            common.openLab().heal(node.name);
+            return common.printAction(
                     node.name, "heal", "the cluster link on " + node.name + " is restored");
         }
     }
@@ -183,28 +183,28 @@ final class FaultCommands {
                 "Repeatedly cut and restore a node's cluster link.",
                 "Waits until the time is up and leaves the link working."
             })
-    static final class Flap extends OnNode {
+    static final class Flap extends NodeFaultCommand {
 
         @Option(
                 names = "--every",
                 paramLabel = "TIME",
                 defaultValue = "1s",
-                converter = Words.DurationWord.class,
+                converter = LabConverters.DurationConverter.class,
                 description = "Length of each down and up period (default: ${DEFAULT-VALUE}).")
-        private Duration every = Duration.ofSeconds(1);
+        private Duration interval = Duration.ofSeconds(1);
 
         @Option(
                 names = "--for",
                 paramLabel = "TIME",
                 defaultValue = "1m",
-                converter = Words.DurationWord.class,
+                converter = LabConverters.DurationConverter.class,
                 description = "Total duration (default: ${DEFAULT-VALUE}).")
-        private Duration span = Duration.ofMinutes(1);
+        private Duration duration = Duration.ofMinutes(1);
 
         @Override
         public Integer call() {
-            common.lab().flap(node.name, every, span);
-            return common.done(
+            common.openLab().flap(node.name, interval, duration);
+            return common.printAction(
                     node.name,
                     "flap",
                     "the cluster link on " + node.name + " has stopped flapping and is restored");
@@ -217,23 +217,23 @@ final class FaultCommands {
                 "Shift a node's wall clock. Monotonic clocks are unaffected.",
                 "The lab must have been started with --fake-clock."
             })
-    static final class Clock extends OnNode {
+    static final class ShiftClock extends NodeFaultCommand {
 
         @Parameters(
                 index = "1",
                 paramLabel = "OFFSET",
-                converter = Words.DurationWord.class,
+                converter = LabConverters.DurationConverter.class,
                 description =
                         "Offset from the host's clock: +1h or +30s (ahead), -- -1h (behind), 0 (reset).")
-        private Duration ahead = Duration.ZERO;
+        private Duration offset = Duration.ZERO;
 
         @Override
         public Integer call() {
-            common.lab().clock(node.name, ahead);
-            return common.done(
+            common.openLab().shiftClock(node.name, offset);
+            return common.printAction(
                     node.name,
                     "clock",
-                    "the clock on " + node.name + " is offset by " + ahead.toSeconds() + " s");
+                    "the clock on " + node.name + " is offset by " + offset.toSeconds() + " s");
         }
     }
 }

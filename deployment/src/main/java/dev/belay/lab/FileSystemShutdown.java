@@ -15,19 +15,19 @@ final class FileSystemShutdown {
     private static final int O_RDONLY = 0;
 
     /** EXT4_IOC_SHUTDOWN, of ioctl(2). */
-    private static final long SHUTDOWN = 0x8004587dL;
+    private static final long EXT4_IOC_SHUTDOWN = 0x8004587dL;
 
     /** Nothing more gets to the disk, not even from the journal. */
     private static final int NO_LOG_FLUSH = 2;
 
     private static final Linker LINKER = Linker.nativeLinker();
     private static final MethodHandle OPEN =
-            function(
+            variadicFunction(
                     "open",
                     FunctionDescriptor.of(
                             ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.JAVA_INT));
     private static final MethodHandle IOCTL =
-            function(
+            variadicFunction(
                     "ioctl",
                     FunctionDescriptor.of(
                             ValueLayout.JAVA_INT,
@@ -41,28 +41,28 @@ final class FileSystemShutdown {
 
     private FileSystemShutdown() {}
 
-    private static MethodHandle function(String name, FunctionDescriptor shape) {
+    private static MethodHandle variadicFunction(String name, FunctionDescriptor descriptor) {
         return LINKER.downcallHandle(
-                LINKER.defaultLookup().findOrThrow(name), shape, Linker.Option.firstVariadicArg(2));
+                LINKER.defaultLookup().findOrThrow(name), descriptor, Linker.Option.firstVariadicArg(2));
     }
 
     /**
-     * @param mounted where it is mounted
+     * @param mountPoint where it is mounted
      */
-    static void of(Path mounted) {
+    static void shutDown(Path mountPoint) {
         try (var arena = Arena.ofConfined()) {
-            var file = (int) OPEN.invokeExact(arena.allocateFrom(mounted.toString()), O_RDONLY);
-            var failed =
+            var fd = (int) OPEN.invokeExact(arena.allocateFrom(mountPoint.toString()), O_RDONLY);
+            var result =
                     (int)
                             IOCTL.invokeExact(
-                                    file,
-                                    SHUTDOWN,
+                                    fd,
+                                    EXT4_IOC_SHUTDOWN,
                                     arena.allocateFrom(ValueLayout.JAVA_INT, NO_LOG_FLUSH));
-            var _ = (int) CLOSE.invokeExact(file);
-            if (failed != 0) {
+            var _ = (int) CLOSE.invokeExact(fd);
+            if (result != 0) {
                 throw new LabException(
                         "cannot shut down the file system at %s: ext4 and Linux 4.11 or later are required"
-                                .formatted(mounted));
+                                .formatted(mountPoint));
             }
         } catch (RuntimeException | Error e) {
             throw e;

@@ -48,14 +48,14 @@ public final class Lab implements AutoCloseable {
     /**
      * A QEMU process found in a node's namespace.
      *
-     * @param startedTicks when it was started, in 10 ms from the machine's boot
+     * @param startTimeTicks when it was started, in 10 ms from the machine's boot
      */
-    public record Qemu(String node, long pid, long startedTicks) {
+    public record Qemu(String node, long pid, long startTimeTicks) {
         private static final long NANOS_PER_TICK = 10_000_000;
 
         /** When it was started, to 10 ms, by this machine's wall clock. */
-        public Instant started() {
-            return Instant.now().minusNanos(BootClock.nanos() - startedTicks * NANOS_PER_TICK);
+        public Instant startedAt() {
+            return Instant.now().minusNanos(BootClock.nanos() - startTimeTicks * NANOS_PER_TICK);
         }
     }
 
@@ -68,7 +68,7 @@ public final class Lab implements AutoCloseable {
      * @throws LabException if a lab of that name is up, or a node does not get ready in time
      */
     public static Lab up(LabOptions options) {
-        return new Lab(LabLife.up(options));
+        return new Lab(LabLifecycle.up(options));
     }
 
     /** Opens a lab that is there. */
@@ -78,22 +78,22 @@ public final class Lab implements AutoCloseable {
 
     public static Lab open(String name, Path home) {
         var store = new LabStore(home);
-        LabPlan.checkedLabName(name);
+        LabPlan.requireValidLabName(name);
         if (store.read(name).isEmpty()) {
-            throw store.gone(name);
+            throw store.notFound(name);
         }
         return new Lab(new LabHandle(store, name, _ -> {}));
     }
 
     /** The same lab, with lines about its progress going there. */
-    public Lab saying(LabOptions.Progress progress) {
+    public Lab withProgress(LabOptions.ProgressListener progress) {
         return new Lab(new LabHandle(lab.store(), lab.name(), progress));
     }
 
     /** The names of all labs in that home. */
     public static List<String> list(Path home) {
         var store = new LabStore(home);
-        return store.names().stream().filter(lab -> store.read(lab).isPresent()).toList();
+        return store.labNames().stream().filter(labName -> store.read(labName).isPresent()).toList();
     }
 
     public static List<String> list() {
@@ -102,7 +102,7 @@ public final class Lab implements AutoCloseable {
 
     /** Removes the lab: processes, namespaces, bridges, files. Does nothing if it is gone. */
     public void down() {
-        new LabLife(lab).down();
+        new LabLifecycle(lab).down();
     }
 
     /** {@link #down}. */
@@ -127,56 +127,56 @@ public final class Lab implements AutoCloseable {
     }
 
     /** Everything of this lab on disk. */
-    public Path folder() {
-        return lab.folder();
+    public Path directory() {
+        return lab.directory();
     }
 
     /** A folder that is the same for all servers, as on shared storage. */
-    public Path sharedFolder() {
-        return lab.sharedFolder();
+    public Path sharedDirectory() {
+        return lab.sharedDirectory();
     }
 
     public Path log(String node) {
-        return known(node).log();
+        return nodeFiles(node).log();
     }
 
     /** A node's data folder, which survives power cuts. */
-    public Path data(String node) {
-        return known(node).data();
+    public Path dataDirectory(String node) {
+        return nodeFiles(node).dataDirectory();
     }
 
     /** Where the disks of a node's VMs are; they survive power cuts, too. */
-    public Path disks(String node) {
-        var files = known(node);
-        return files.disks().orElseGet(files::data);
+    public Path disksDirectory(String node) {
+        var files = nodeFiles(node);
+        return files.diskMountPoint().orElseGet(files::dataDirectory);
     }
 
     public Path config(String node) {
-        return known(node).config();
+        return nodeFiles(node).config();
     }
 
     /** The command that starts a node, but for its last word, the configuration. */
-    public List<String> program() {
+    public List<String> nodeCommand() {
         return lab.state().program();
     }
 
     /** The end of a node's log. */
     public List<String> lastLogLines(String node, int count) {
-        return known(node).lastLines(count);
+        return nodeFiles(node).lastLogLines(count);
     }
 
     /**
      * Copies the logs of all nodes, QEMUs and guest consoles below the directory that {@code
      * BELAY_LAB_LOGS} names. A lab also does that when it goes down.
      *
-     * @param occasion becomes part of the name of the copy
+     * @param label becomes part of the name of the copy
      * @return the copy; empty if the variable is not set
      */
-    public Optional<Path> saveLogs(String occasion) {
-        return LabLogs.save(lab, occasion);
+    public Optional<Path> saveLogs(String label) {
+        return LabLogs.save(lab, label);
     }
 
-    private NodeFiles known(String node) {
+    private NodeFiles nodeFiles(String node) {
         return lab.files(lab.state().node(node).name());
     }
 
@@ -235,13 +235,13 @@ public final class Lab implements AutoCloseable {
     }
 
     public LabStatus status() {
-        return new LabLook(lab).status();
+        return new LabInspector(lab).status();
     }
 
     /** Process ids of everything that runs on a node. */
     public List<Long> processIds(String node) {
         return lab.processes(lab.state().node(node).name()).all().stream()
-                .map(NodeProcesses.Running::pid)
+                .map(NodeProcesses.ProcessInfo::pid)
                 .toList();
     }
 
@@ -273,18 +273,18 @@ public final class Lab implements AutoCloseable {
      *
      * @throws LabException with the last log lines of those that are not
      */
-    public void awaitReady(Duration patience) {
-        new LabLook(lab).awaitReady(patience);
+    public void awaitReady(Duration timeout) {
+        new LabInspector(lab).awaitReady(timeout);
     }
 
     /** Waits till that node is ready. */
-    public void awaitReady(String node, Duration patience) {
-        new LabLook(lab).awaitReady(List.of(node), patience);
+    public void awaitReady(String node, Duration timeout) {
+        new LabInspector(lab).awaitReady(List.of(node), timeout);
     }
 
     /** Waits till a VM runs on two servers in lockstep, and says how far it is. */
-    public void awaitLockstep(String vm, Duration patience) {
-        new LabGuests(lab).awaitLockstep(vm, patience);
+    public void awaitLockstep(String vm, Duration timeout) {
+        new LabGuests(lab).awaitLockstep(vm, timeout);
     }
 
     // --- faults ---
@@ -332,8 +332,8 @@ public final class Lab implements AutoCloseable {
     }
 
     /** Like {@link #crash}, and the JVM stays away until {@link #start}. */
-    public Instant crashForGood(String node) {
-        return faults().crashForGood(node);
+    public Instant crashWithoutRestart(String node) {
+        return faults().crashWithoutRestart(node);
     }
 
     /** SIGSTOP to everything on a node, JVM, QEMUs and storage daemons. */
@@ -357,32 +357,32 @@ public final class Lab implements AutoCloseable {
     /**
      * As {@link #cut(String, Direction)}, but only between two nodes: everybody else hears both.
      */
-    public void cut(String node, String other, Direction direction) {
-        faults().cut(node, other, direction);
+    public void cut(String node, String otherNode, Direction direction) {
+        faults().cut(node, otherNode, direction);
     }
 
     /** Lets a node's cluster network lose one packet in twenty, each way. */
-    public void lose(String node) {
-        faults().lose(node);
+    public void addPacketLoss(String node) {
+        faults().addPacketLoss(node);
     }
 
     /**
      * Limits what a node's cluster network bears, each way. A power cut ends that.
      *
-     * @param megabits a second
+     * @param megabitsPerSecond a second
      */
-    public void slow(String node, int megabits) {
-        faults().slow(node, megabits);
+    public void limitBandwidth(String node, int megabitsPerSecond) {
+        faults().limitBandwidth(node, megabitsPerSecond);
     }
 
-    /** Undoes every {@link #cut}, {@link #lose} and {@link #slow} of that node. */
+    /** Undoes every {@link #cut}, {@link #addPacketLoss} and {@link #limitBandwidth} of that node. */
     public void heal(String node) {
         faults().heal(node);
     }
 
     /** Whether each server's VMs have a disk of their own, which can {@link #fail}. */
-    public boolean hasDisks() {
-        return servers().stream().allMatch(lab.disks()::has);
+    public boolean hasDedicatedDisks() {
+        return servers().stream().allMatch(lab.disks()::hasDisk);
     }
 
     /**
@@ -391,8 +391,8 @@ public final class Lab implements AutoCloseable {
      * @return just before it fails
      * @throws LabException if it is broken already, or the node has no such part
      */
-    public Instant fail(String node, PartFault fault) {
-        return new PartFaults(lab).fail(node, fault);
+    public Instant fail(String node, ComponentFault fault) {
+        return new ComponentFaultInjector(lab).fail(node, fault);
     }
 
     /**
@@ -400,17 +400,17 @@ public final class Lab implements AutoCloseable {
      *
      * @return what was broken
      */
-    public List<PartFault> repair(String node, PartFault.Part... parts) {
-        return new PartFaults(lab).repair(node, List.of(parts));
+    public List<ComponentFault> repair(String node, ComponentFault.Component... components) {
+        return new ComponentFaultInjector(lab).repair(node, List.of(components));
     }
 
     /**
      * Cuts and heals a node's cluster network in turn for that long, then leaves it whole.
      *
-     * @param every how long each cut and each pause between two cuts lasts; 100 ms at least
+     * @param interval how long each cut and each pause between two cuts lasts; 100 ms at least
      */
-    public void flap(String node, Duration every, Duration span) {
-        faults().flap(node, every, span);
+    public void flap(String node, Duration interval, Duration duration) {
+        faults().flap(node, interval, duration);
     }
 
     /**
@@ -419,8 +419,8 @@ public final class Lab implements AutoCloseable {
      *
      * @throws LabException unless the lab was brought up {@link LabOptions#withFakeClock}
      */
-    public void clock(String node, Duration ahead) {
-        faults().clock(node, ahead);
+    public void shiftClock(String node, Duration offset) {
+        faults().shiftClock(node, offset);
     }
 
     /**
@@ -436,7 +436,7 @@ public final class Lab implements AutoCloseable {
     // --- machines that come and go ---
 
     /** Whether machines can join and leave: if not, all nodes have a list of all. */
-    public boolean letsJoin() {
+    public boolean supportsJoining() {
         return lab.state().joining();
     }
 
@@ -446,7 +446,7 @@ public final class Lab implements AutoCloseable {
      * @throws LabException unless the lab was brought up {@link LabOptions#withJoining}
      */
     public String join() {
-        return new LabGrowth(lab).join();
+        return new LabMembership(lab).join();
     }
 
     /**
@@ -455,32 +455,32 @@ public final class Lab implements AutoCloseable {
      * @throws LabException if its VMs cannot leave; then it stays
      */
     public void leave(String server) {
-        new LabGrowth(lab).leave(server);
+        new LabMembership(lab).leave(server);
     }
 
     // --- guests ---
 
     /** Creates a VM of the test guest and, unless told otherwise, waits till it answers. */
-    public Guest vm(TestVm vm) {
-        return new LabGuests(lab).vm(vm);
+    public Guest createVm(TestVm vm) {
+        return new LabGuests(lab).createVm(vm);
     }
 
     /**
      * Creates a VM of any other guest, and does not wait for it.
      *
-     * @param spec the request that creates it, in the words of the API, when its address is given
+     * @param specForAddress the request that creates it, in the words of the API, when its address is given
      */
-    public Guest vm(String name, Function<String, ObjectNode> spec) {
-        return new LabGuests(lab).create(LabPlan.checkedVmName(name), spec);
+    public Guest createVm(String name, Function<String, ObjectNode> specForAddress) {
+        return new LabGuests(lab).create(LabPlan.requireValidVmName(name), specForAddress);
     }
 
     /** Returns an address for a VM that is not created through the lab. */
     public String reserveAddress(String name) {
-        return new LabGuests(lab).reserveAddress(LabPlan.checkedVmName(name));
+        return new LabGuests(lab).reserveAddress(LabPlan.requireValidVmName(name));
     }
 
     /** Waits till the guest at an address answers on port 9, and returns what it says. */
-    public String awaitGuest(String address, Duration patience) {
-        return new LabGuests(lab).awaitGuest(address, patience);
+    public String awaitGuest(String address, Duration timeout) {
+        return new LabGuests(lab).awaitGuest(address, timeout);
     }
 }

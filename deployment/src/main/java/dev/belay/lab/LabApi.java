@@ -3,9 +3,9 @@ package dev.belay.lab;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiClient.Content;
-import dev.belay.cli.client.ApiClient.Direct;
+import dev.belay.cli.client.ApiClient.SingleRequestClient;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;
@@ -21,21 +21,21 @@ import java.util.Set;
 
 /** The little of a node's HTTP API that the lab itself needs. */
 final class LabApi {
-    private static final int CONNECT_MILLIS = 500;
-    private static final int SHOWN = 160;
+    private static final int CONNECT_TIMEOUT_MILLIS = 500;
+    private static final int MAX_EXCERPT_LENGTH = 160;
 
-    private static final Direct QUICK =
-            new Direct(Duration.ofMillis(CONNECT_MILLIS), Duration.ofSeconds(1));
+    private static final SingleRequestClient SHORT_TIMEOUT_CLIENT =
+            new SingleRequestClient(Duration.ofMillis(CONNECT_TIMEOUT_MILLIS), Duration.ofSeconds(1));
 
-    private static final Direct PATIENT = new Direct(Duration.ofSeconds(5), Duration.ofSeconds(10));
+    private static final SingleRequestClient LONG_TIMEOUT_CLIENT = new SingleRequestClient(Duration.ofSeconds(5), Duration.ofSeconds(10));
 
     private LabApi() {}
 
     /** Why a node is not ready, in few words; empty: it has joined and its journal is ready. */
-    static Optional<String> whyNotReady(URI api) {
+    static Optional<String> notReadyReason(URI api) {
         try {
-            var answer = send(QUICK, "GET", api.resolve("/api/v1/health/ready"), "");
-            return answer.status() == 200 ? Optional.empty() : Optional.of(why(answer));
+            var response = send(SHORT_TIMEOUT_CLIENT, "GET", api.resolve("/api/v1/health/ready"), "");
+            return response.status() == 200 ? Optional.empty() : Optional.of(describeNotReady(response));
         } catch (ConnectException e) {
             return Optional.of("not responding yet");
         } catch (HttpTimeoutException e) {
@@ -46,12 +46,12 @@ final class LabApi {
     }
 
     /** Whether the cluster version has yet to rise. False for a node that requires a token. */
-    static boolean isVersionPending(URI api) {
+    static boolean isUpgradePending(URI api) {
         try {
-            var answer = send(QUICK, "GET", api.resolve("/api/v1/cluster/version"), "");
-            return answer.status() == 200
-                    ? answer.body().hasNonNull("next")
-                    : !Set.of(401, 404).contains(answer.status());
+            var response = send(SHORT_TIMEOUT_CLIENT, "GET", api.resolve("/api/v1/cluster/version"), "");
+            return response.status() == 200
+                    ? response.body().hasNonNull("next")
+                    : !Set.of(401, 404).contains(response.status());
         } catch (IOException _) {
             return true;
         }
@@ -60,18 +60,18 @@ final class LabApi {
     /** Whether somebody takes connections there, asked in the cheapest way. */
     static boolean isListening(URI api) {
         try (var socket = new Socket()) {
-            socket.connect(new InetSocketAddress(api.getHost(), api.getPort()), CONNECT_MILLIS);
+            socket.connect(new InetSocketAddress(api.getHost(), api.getPort()), CONNECT_TIMEOUT_MILLIS);
             return true;
         } catch (IOException e) {
             return false;
         }
     }
 
-    private static String why(Answer answer) {
-        var why = answer.body().path("why").asText("");
-        return why.isEmpty()
-                ? "HTTP %d: %s".formatted(answer.status(), problem(answer))
-                : "not ready: " + why;
+    private static String describeNotReady(Response response) {
+        var reason = response.body().path("why").asText("");
+        return reason.isEmpty()
+                ? "HTTP %d: %s".formatted(response.status(), problemText(response))
+                : "not ready: " + reason;
     }
 
     /**
@@ -79,31 +79,31 @@ final class LabApi {
      */
     static Optional<JsonNode> get(List<URI> apis, String path) {
         // On a busy machine the one that knows may be late.
-        var reply =
-                ask(QUICK, apis, path, "GET", "", new ArrayList<>())
-                        .orElseGet(() -> patiently(apis, path, "GET", ""));
-        return reply.answer().status() == 404 ? Optional.empty() : Optional.of(parsed(reply));
+        var exchange =
+                tryEachNode(SHORT_TIMEOUT_CLIENT, apis, path, "GET", "", new ArrayList<>())
+                        .orElseGet(() -> requestOrThrow(apis, path, "GET", ""));
+        return exchange.response().status() == 404 ? Optional.empty() : Optional.of(jsonBody(exchange));
     }
 
     /** Hands the same request to one node after the other until one takes it up. */
     static JsonNode post(List<URI> apis, String path, JsonNode body) {
-        return parsed(patiently(apis, path, "POST", body.toString()));
+        return jsonBody(requestOrThrow(apis, path, "POST", body.toString()));
     }
 
     /** Like {@link #post}; what is not there counts as deleted. */
     static void delete(List<URI> apis, String path) {
-        var reply = patiently(apis, path, "DELETE", "");
-        if (reply.answer().status() != 404) {
-            accepted(reply);
+        var exchange = requestOrThrow(apis, path, "DELETE", "");
+        if (exchange.response().status() != 404) {
+            requireSuccess(exchange);
         }
     }
 
     /** An answer, and the request that it belongs to. */
-    private record Reply(String method, URI uri, Answer answer) {}
+    private record Exchange(String method, URI uri, Response response) {}
 
-    private static Reply patiently(List<URI> apis, String path, String method, String body) {
+    private static Exchange requestOrThrow(List<URI> apis, String path, String method, String body) {
         var failures = new ArrayList<String>();
-        return ask(PATIENT, apis, path, method, body, failures)
+        return tryEachNode(LONG_TIMEOUT_CLIENT, apis, path, method, body, failures)
                 .orElseThrow(() ->
                         new LabException(
                                 "no node accepted the request for "
@@ -119,32 +119,32 @@ final class LabApi {
      * @return what a node says that is not cut off; else, unless one was late, what another one
      *     last knew
      */
-    private static Optional<Reply> ask(
-            Direct client,
+    private static Optional<Exchange> tryEachNode(
+            SingleRequestClient client,
             List<URI> apis,
             String path,
             String method,
             String body,
             List<String> failures) {
-        var old = Optional.<Reply>empty();
-        boolean isLate = false;
+        var staleExchange = Optional.<Exchange>empty();
+        boolean timedOut = false;
         for (var api : apis) {
             try {
                 var uri = api.resolve(path);
-                var answer = send(client, method, uri, body);
-                var reply = Optional.of(new Reply(method, uri, answer));
-                if (answer.status() == 503) {
-                    failures.add(api + ": " + shortened(answer));
-                } else if (answer.current()) {
-                    return reply;
+                var response = send(client, method, uri, body);
+                var exchange = Optional.of(new Exchange(method, uri, response));
+                if (response.status() == 503) {
+                    failures.add(api + ": " + excerpt(response));
+                } else if (response.isCurrent()) {
+                    return exchange;
                 } else {
-                    old = old.or(() -> reply);
+                    staleExchange = staleExchange.or(() -> exchange);
                 }
             } catch (ConnectException | HttpConnectTimeoutException e) {
                 failures.add(api + ": not responding");
             } catch (IOException e) {
                 failures.add(api + ": " + e.getMessage());
-                isLate = e instanceof HttpTimeoutException || isLate;
+                timedOut = e instanceof HttpTimeoutException || timedOut;
                 if (method.equals("POST")) {
                     // The request may have been taken up, and another try could carry it out twice.
                     // To delete twice does no harm.
@@ -152,10 +152,10 @@ final class LabApi {
                 }
             }
         }
-        return isLate && client.equals(QUICK) ? Optional.empty() : old;
+        return timedOut && client.equals(SHORT_TIMEOUT_CLIENT) ? Optional.empty() : staleExchange;
     }
 
-    private static Answer send(Direct client, String method, URI uri, String body)
+    private static Response send(SingleRequestClient client, String method, URI uri, String body)
             throws IOException {
         try {
             return client.send(
@@ -168,10 +168,10 @@ final class LabApi {
         }
     }
 
-    private static Answer accepted(Reply reply) {
-        int status = reply.answer().status();
+    private static Response requireSuccess(Exchange exchange) {
+        int status = exchange.response().status();
         if (status / 100 == 2) {
-            return reply.answer();
+            return exchange.response();
         }
         var hint =
                 status == 401
@@ -180,31 +180,31 @@ final class LabApi {
         throw new LabException(
                 "%s %s was rejected (%d): %s%s"
                         .formatted(
-                                reply.method(),
-                                reply.uri(),
+                                exchange.method(),
+                                exchange.uri(),
                                 status,
-                                problem(reply.answer()),
+                                problemText(exchange.response()),
                                 hint));
     }
 
     /** What an RFC 9457 problem says, or the body as it is. */
-    private static String problem(Answer answer) {
-        var title = answer.body().path("title").asText("");
-        var detail = answer.body().path("detail").asText("");
+    private static String problemText(Response response) {
+        var title = response.body().path("title").asText("");
+        var detail = response.body().path("detail").asText("");
         var text = title + (title.isEmpty() || detail.isEmpty() ? "" : ": ") + detail;
-        return text.isEmpty() ? shortened(answer) : text;
+        return text.isEmpty() ? excerpt(response) : text;
     }
 
-    private static String shortened(Answer answer) {
-        var text = answer.text().strip().replaceAll("\\s+", " ");
-        return text.length() <= SHOWN ? text : text.substring(0, SHOWN) + "…";
+    private static String excerpt(Response response) {
+        var text = response.text().strip().replaceAll("\\s+", " ");
+        return text.length() <= MAX_EXCERPT_LENGTH ? text : text.substring(0, MAX_EXCERPT_LENGTH) + "…";
     }
 
-    private static JsonNode parsed(Reply reply) {
-        var answer = accepted(reply);
-        if (answer.isMalformed()) {
-            throw new LabException(reply.uri() + " did not return JSON: " + shortened(answer));
+    private static JsonNode jsonBody(Exchange exchange) {
+        var response = requireSuccess(exchange);
+        if (response.isMalformed()) {
+            throw new LabException(exchange.uri() + " did not return JSON: " + excerpt(response));
         }
-        return answer.body();
+        return response.body();
     }
 }

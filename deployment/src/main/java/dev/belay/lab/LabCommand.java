@@ -17,9 +17,9 @@ import picocli.CommandLine.Spec;
             "Each node is a JVM in its own network namespace. Requires root."
         },
         subcommands = {
-            LifeCommands.Up.class,
-            LifeCommands.StatusOf.class,
-            LifeCommands.ListAll.class,
+            LifecycleCommands.Up.class,
+            LifecycleCommands.ShowStatus.class,
+            LifecycleCommands.ListLabs.class,
             FaultCommands.Kill.class,
             FaultCommands.ShutDown.class,
             FaultCommands.Crash.class,
@@ -28,13 +28,13 @@ import picocli.CommandLine.Spec;
             FaultCommands.Cut.class,
             FaultCommands.Heal.class,
             FaultCommands.Flap.class,
-            FaultCommands.Clock.class,
-            PartCommands.Fail.class,
-            PartCommands.Repair.class,
-            LifeCommands.Start.class,
+            FaultCommands.ShiftClock.class,
+            ComponentCommands.Fail.class,
+            ComponentCommands.Repair.class,
+            LifecycleCommands.Start.class,
             LabVmCommand.class,
-            LifeCommands.Logs.class,
-            LifeCommands.Down.class
+            LifecycleCommands.Logs.class,
+            LifecycleCommands.Down.class
         })
 public final class LabCommand implements Runnable {
     @Spec private CommandSpec spec = CommandSpec.create();
@@ -48,28 +48,28 @@ public final class LabCommand implements Runnable {
      * Moves the options that all commands of a lab have before {@code --}. People write that for a
      * time below zero, and behind it every word would be a plain one.
      */
-    public static String[] inOrder(String... words) {
-        int end = List.of(words).indexOf("--");
-        if (end < 0 || !words[0].equals("lab")) {
-            return words;
+    public static String[] hoistCommonOptions(String... args) {
+        int separator = List.of(args).indexOf("--");
+        if (separator < 0 || !args[0].equals("lab")) {
+            return args;
         }
-        var before = new ArrayList<>(List.of(words).subList(0, end));
-        var after = new ArrayList<String>();
-        for (int i = end + 1; i < words.length; i++) {
-            boolean named = words[i].equals("--name") || words[i].equals("--lab");
-            if (named && i + 1 < words.length) {
-                before.add(words[i]);
+        var reordered = new ArrayList<>(List.of(args).subList(0, separator));
+        var positionalArgs = new ArrayList<String>();
+        for (int i = separator + 1; i < args.length; i++) {
+            boolean isNameOption = args[i].equals("--name") || args[i].equals("--lab");
+            if (isNameOption && i + 1 < args.length) {
+                reordered.add(args[i]);
                 i++;
-                before.add(words[i]);
-            } else if (words[i].matches("--json|--(name|lab)=.*")) {
-                before.add(words[i]);
+                reordered.add(args[i]);
+            } else if (args[i].matches("--json|--(name|lab)=.*")) {
+                reordered.add(args[i]);
             } else {
-                after.add(words[i]);
+                positionalArgs.add(args[i]);
             }
         }
-        before.add("--");
-        before.addAll(after);
-        return before.toArray(String[]::new);
+        reordered.add("--");
+        reordered.addAll(positionalArgs);
+        return reordered.toArray(String[]::new);
     }
 
     /**
@@ -77,14 +77,14 @@ public final class LabCommand implements Runnable {
      * what was asked for cannot be. It is meant for the command line that this command is a part
      * of.
      */
-    public static CommandLine plainErrors(CommandLine line) {
-        return line.setExecutionExceptionHandler((problem, command, _) -> {
-            if (!(problem instanceof LabException)) {
-                throw problem;
+    public static CommandLine withErrorHandler(CommandLine commandLine) {
+        return commandLine.setExecutionExceptionHandler((error, command, _) -> {
+            if (!(error instanceof LabException)) {
+                throw error;
             }
-            command.getErr().println("belay: " + problem.getMessage());
+            command.getErr().println("belay: " + error.getMessage());
             command.getErr().flush();
-            return problem instanceof LabUsageException ? ExitCode.USAGE : ExitCode.SOFTWARE;
+            return error instanceof LabUsageException ? ExitCode.USAGE : ExitCode.SOFTWARE;
         });
     }
 }

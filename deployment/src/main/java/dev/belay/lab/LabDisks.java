@@ -14,44 +14,44 @@ import java.util.stream.Collectors;
  * <p>Whatever {@code ip netns exec} starts sees a copy of this machine's mounts. What is mounted
  * later, as after a repair, gets there because the folder with all of these is a shared mount.
  *
- * @param lab its folder
+ * @param labDirectory its folder
  */
-record LabDisks(Path lab) {
+record LabDisks(Path labDirectory) {
 
-    private static final String FILLER = "filler";
-    private static final int FILLINGS = 5;
+    private static final String FILLER_FILE = "filler";
+    private static final int MAX_FILL_ATTEMPTS = 5;
 
-    private Path all() {
-        return lab.resolve("disks");
+    private Path mountRoot() {
+        return labDirectory.resolve("disks");
     }
 
     /** Where a server's disk is mounted. */
-    Path folder(String server) {
-        return all().resolve(server);
+    Path mountPoint(String server) {
+        return mountRoot().resolve(server);
     }
 
     /** A recorded disk, which becomes the contents of the drive. */
-    static Path image(Path server) {
+    static Path savedImage(Path server) {
         return server.resolve("disk.img");
     }
 
-    private Path image(String server) {
-        return image(lab.resolve(server));
+    private Path savedImage(String server) {
+        return savedImage(labDirectory.resolve(server));
     }
 
     CachedDrive drive(String server) {
         return new CachedDrive(
-                lab.resolve(server).resolve("drive.img"),
-                all().resolve("." + server),
-                folder(server));
+                labDirectory.resolve(server).resolve("drive.img"),
+                mountRoot().resolve("." + server),
+                mountPoint(server));
     }
 
-    private Path whyNone() {
-        return lab.resolve("no-disks");
+    private Path unavailableMarker() {
+        return labDirectory.resolve("no-disks");
     }
 
-    boolean has(String server) {
-        return Files.exists(image(server)) || Files.exists(drive(server).image());
+    boolean hasDisk(String server) {
+        return Files.exists(savedImage(server)) || Files.exists(drive(server).backingImage());
     }
 
     // --- Making and removing -------------------------------------------------------------------
@@ -61,38 +61,38 @@ record LabDisks(Path lab) {
      *
      * @return why it has none; then no other server gets one, either
      */
-    Optional<String> plug(String server) {
-        var kept = has(server);
+    Optional<String> tryAttach(String server) {
+        var hadDisk = hasDisk(server);
         try {
-            if (Files.exists(whyNone())) {
-                return Optional.of(Files.readString(whyNone()));
+            if (Files.exists(unavailableMarker())) {
+                return Optional.of(Files.readString(unavailableMarker()));
             }
-            Files.createDirectories(lab.resolve(server));
-            share();
-            drive(server).create(Optional.of(image(server)).filter(Files::exists));
+            Files.createDirectories(labDirectory.resolve(server));
+            createSharedMount();
+            drive(server).create(Optional.of(savedImage(server)).filter(Files::exists));
             return Optional.empty();
         } catch (LabException e) {
-            if (kept) {
+            if (hadDisk) {
                 throw e;
             }
-            var why = String.valueOf(e.getMessage());
-            note(whyNone(), why);
+            var reason = String.valueOf(e.getMessage());
+            write(unavailableMarker(), reason);
             drive(server).unmount();
-            delete(drive(server).image());
-            return Optional.of(why);
+            delete(drive(server).backingImage());
+            return Optional.of(reason);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private void share() throws IOException {
-        var folder = Files.createDirectories(all()).toString();
-        if (!isMounted(all())) {
-            Shell.run("mount", "--bind", folder, folder);
+    private void createSharedMount() throws IOException {
+        var directory = Files.createDirectories(mountRoot()).toString();
+        if (!isMounted(mountRoot())) {
+            Shell.run("mount", "--bind", directory, directory);
             // First it is shared with nobody: those that see this machine's other mounts would get
             // whatever is mounted there twice.
-            Shell.run("mount", "--make-private", folder);
-            Shell.run("mount", "--make-shared", folder);
+            Shell.run("mount", "--make-private", directory);
+            Shell.run("mount", "--make-shared", directory);
         }
     }
 
@@ -100,28 +100,28 @@ record LabDisks(Path lab) {
      * Returns a shell script that hides the other servers' disks in a node's mount namespace. Each
      * gets an empty file system on top, and Linux keeps that on top when the disk is mounted later.
      */
-    String hideFrom(String node, List<String> servers) {
-        if (!Files.isDirectory(all()) || Files.exists(whyNone())) {
+    String scriptToHideOtherDisks(String node, List<String> servers) {
+        if (!Files.isDirectory(mountRoot()) || Files.exists(unavailableMarker())) {
             return "";
         }
         return servers.stream()
                 .filter(server -> !server.equals(node))
-                .map(server -> folder(server).toString().replace("'", "'\\''"))
+                .map(server -> mountPoint(server).toString().replace("'", "'\\''"))
                 .map("mkdir -p '%1$s'; mount -t tmpfs -o ro hidden '%1$s'\n"::formatted)
                 .collect(Collectors.joining());
     }
 
-    private static boolean isMounted(Path folder) {
-        return Shell.attempt("", "findmnt", "--mountpoint", folder.toString()).isOk();
+    private static boolean isMounted(Path directory) {
+        return Shell.tryRun("", "findmnt", "--mountpoint", directory.toString()).isOk();
     }
 
     /**
      * Thaws all disks, so that processes that wait for one go on: until then they cannot be killed.
      */
     void thawAll() {
-        if (isMounted(all())) {
-            try (var folders = Files.list(all())) {
-                folders.forEach(LabDisks::thaw);
+        if (isMounted(mountRoot())) {
+            try (var directories = Files.list(mountRoot())) {
+                directories.forEach(LabDisks::thaw);
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
@@ -129,80 +129,80 @@ record LabDisks(Path lab) {
     }
 
     /** Unmounts all disks. A process that still has a file open there keeps it for itself. */
-    void unplugAll() {
-        if (isMounted(all())) {
-            Shell.run("umount", "--recursive", "--lazy", all().toString());
+    void unmountAll() {
+        if (isMounted(mountRoot())) {
+            Shell.run("umount", "--recursive", "--lazy", mountRoot().toString());
         }
     }
 
     // --- Breaking and mending ------------------------------------------------------------------
 
     /** Refuses a server that has no disk of its own. */
-    void require(String server) {
-        if (!has(server)) {
+    void requireDisk(String server) {
+        if (!hasDisk(server)) {
             throw new LabException(
                     "cannot inject a disk fault because %s has no dedicated VM disk: %s"
                             .formatted(
                                     server,
-                                    Files.exists(whyNone())
-                                            ? read(whyNone())
+                                    Files.exists(unavailableMarker())
+                                            ? read(unavailableMarker())
                                             : "only servers in a newly created lab have one"));
         }
     }
 
     void shutDown(String server) {
-        FileSystemShutdown.of(folder(server));
+        FileSystemShutdown.shutDown(mountPoint(server));
     }
 
     /** Lets all writes to a disk hang. Returns once all that was written before is on it. */
     void freeze(String server) {
-        Shell.run("fsfreeze", "--freeze", folder(server).toString());
+        Shell.run("fsfreeze", "--freeze", mountPoint(server).toString());
     }
 
     /** Lets writes to a disk go on. Does nothing if it is not frozen. */
     void thaw(String server) {
-        thaw(folder(server));
+        thaw(mountPoint(server));
     }
 
-    private static void thaw(Path folder) {
-        Shell.attempt("", "fsfreeze", "--unfreeze", folder.toString());
+    private static void thaw(Path directory) {
+        Shell.tryRun("", "fsfreeze", "--unfreeze", directory.toString());
     }
 
     void fill(String server) {
-        var filler = folder(server).resolve(FILLER);
+        var filler = mountPoint(server).resolve(FILLER_FILE);
         try {
-            var store = Files.getFileStore(folder(server));
+            var store = Files.getFileStore(mountPoint(server));
             long length = 0;
             // The node may free some blocks meanwhile.
-            for (int tries = 0; tries < FILLINGS && store.getUsableSpace() > 0; tries++) {
+            for (int attempt = 0; attempt < MAX_FILL_ATTEMPTS && store.getUsableSpace() > 0; attempt++) {
                 length += store.getUsableSpace();
                 // The command ends with an error when the last block is taken.
-                Shell.attempt(
+                Shell.tryRun(
                         "", "fallocate", "--length", Long.toString(length), filler.toString());
             }
             // The fault outlasts a power cut.
             Shell.run("sync", filler.toString());
-            var left = store.getUsableSpace();
-            if (left > 0) {
+            var freeBytes = store.getUsableSpace();
+            if (freeBytes > 0) {
                 throw new LabException(
                         "cannot fill the disk on %s: %d bytes are still free"
-                                .formatted(server, left));
+                                .formatted(server, freeBytes));
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    void makeRoom(String server) {
-        delete(folder(server).resolve(FILLER));
+    void removeFiller(String server) {
+        delete(mountPoint(server).resolve(FILLER_FILE));
     }
 
     /** Does what the kernel does when it comes upon a mistake in the file system. */
     void makeReadOnly(String server) {
-        var folder = folder(server).toString();
-        var device = Shell.run("findmnt", "-n", "-o", "SOURCE", "--mountpoint", folder).strip();
-        Shell.run("mount", "-o", "remount,errors=remount-ro", folder);
-        note(
+        var directory = mountPoint(server).toString();
+        var device = Shell.run("findmnt", "-n", "-o", "SOURCE", "--mountpoint", directory).strip();
+        Shell.run("mount", "-o", "remount,errors=remount-ro", directory);
+        write(
                 Path.of("/sys/fs/ext4")
                         .resolve(Path.of(device).getFileName())
                         .resolve("trigger_fs_error"),
@@ -211,7 +211,7 @@ record LabDisks(Path lab) {
 
     // --- Files ---------------------------------------------------------------------------------
 
-    private static void note(Path file, String text) {
+    private static void write(Path file, String text) {
         try {
             Files.writeString(file, text);
         } catch (IOException e) {

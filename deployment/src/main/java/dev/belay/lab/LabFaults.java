@@ -7,10 +7,10 @@ import java.util.UUID;
 
 /** What can happen to the nodes of a lab. */
 record LabFaults(LabHandle lab) {
-    private static final long SHORTEST_FLAP_MILLIS = 100;
+    private static final long MIN_FLAP_MILLIS = 100;
 
     /** The same time as the TimeoutStopSec of belay-node.service. */
-    private static final Duration SHUTDOWN = Duration.ofMinutes(28);
+    private static final Duration SHUTDOWN_TIMEOUT = Duration.ofMinutes(28);
 
     /**
      * Cuts a node's power: its links drop first, silently, then everything that runs there gets
@@ -22,26 +22,26 @@ record LabFaults(LabHandle lab) {
         return powerOff(node, false);
     }
 
-    private Instant powerOff(String node, boolean synced) {
+    private Instant powerOff(String node, boolean flushDisk) {
         var state = lab.state();
         var victim = state.node(node);
-        if (!lab.isPowered(node)) {
+        if (!lab.isPoweredOn(node)) {
             throw new LabException(node + " is already off");
         }
         var network = new LabNetwork(state);
-        var at = network.dropLinks(victim);
-        lab.processes(node).kill(() -> new PartFaults(lab).letDie(node));
-        network.unplug(victim);
+        var killedAt = network.dropLinks(victim);
+        lab.processes(node).kill(() -> new ComponentFaultInjector(lab).thawHungDisk(node));
+        network.detachNode(victim);
         try {
-            if (synced) {
-                Shell.attempt("", "sync", "--file-system", lab.disks().folder(node).toString());
+            if (flushDisk) {
+                Shell.tryRun("", "sync", "--file-system", lab.disks().mountPoint(node).toString());
             } else {
-                new PartFaults(lab).dropUnflushed(node);
+                new ComponentFaultInjector(lab).dropUnflushedWrites(node);
             }
         } finally {
             lab.files(node).markOff();
         }
-        return at;
+        return killedAt;
     }
 
     /**
@@ -49,16 +49,16 @@ record LabFaults(LabHandle lab) {
      * then the power goes.
      */
     Instant shutDown(String node) {
-        lab.requirePower(node);
+        lab.requirePoweredOn(node);
         var files = lab.files(node);
-        var jvm = lab.jvm(node);
+        var jvmPid = lab.jvmPid(node);
         files.markStopping();
-        files.supervisor().ifPresent(lab.processes(node)::kill);
-        jvm.flatMap(pid -> ProcessHandle.of(pid))
+        files.supervisorPid().ifPresent(lab.processes(node)::kill);
+        jvmPid.flatMap(pid -> ProcessHandle.of(pid))
                 .ifPresent(process -> {
-                    lab.progress().say(node + " is shutting down; evacuating its VMs first");
+                    lab.progress().report(node + " is shutting down; evacuating its VMs first");
                     process.destroy();
-                    await(process, SHUTDOWN);
+                    awaitExit(process, SHUTDOWN_TIMEOUT);
                 });
         return powerOff(node, true);
     }
@@ -67,10 +67,10 @@ record LabFaults(LabHandle lab) {
      * Waits for the end of a process by looking again and again: if the process is not its child,
      * Java tells that only seconds later.
      */
-    private static void await(ProcessHandle process, Duration limit) {
-        var end = TimeMark.after(limit);
-        while (process.isAlive() && !end.hasPassed()) {
-            Shell.pause(20);
+    private static void awaitExit(ProcessHandle process, Duration timeout) {
+        var deadline = TimeMark.after(timeout);
+        while (process.isAlive() && !deadline.hasPassed()) {
+            Shell.sleep(20);
         }
     }
 
@@ -81,8 +81,8 @@ record LabFaults(LabHandle lab) {
      * @return just before the signals
      */
     Instant killProcesses(String node) {
-        lab.requirePower(node);
-        return lab.processes(node).killPrograms();
+        lab.requirePoweredOn(node);
+        return lab.processes(node).killAllExceptTunnelDaemon();
     }
 
     /**
@@ -91,32 +91,32 @@ record LabFaults(LabHandle lab) {
      * @return just before the signal
      */
     Instant crash(String node) {
-        lab.requirePower(node);
+        lab.requirePoweredOn(node);
         var pid =
-                lab.jvm(node)
+                lab.jvmPid(node)
                         .orElseThrow(
                                 () -> new LabException("the JVM on " + node + " is not running"));
-        var at = Instant.now();
+        var killedAt = Instant.now();
         lab.processes(node).kill(pid);
-        return at;
+        return killedAt;
     }
 
     /** Like {@link #crash}, and the JVM stays away until {@link #start}. */
-    Instant crashForGood(String node) {
-        lab.requirePower(node);
-        lab.files(node).supervisor().ifPresent(lab.processes(node)::kill);
+    Instant crashWithoutRestart(String node) {
+        lab.requirePoweredOn(node);
+        lab.files(node).supervisorPid().ifPresent(lab.processes(node)::kill);
         return crash(node);
     }
 
     /** SIGSTOP to everything on a node, JVM, QEMUs and storage daemons. */
     void pause(String node) {
-        lab.requirePower(node);
-        lab.processes(node).stop();
+        lab.requirePoweredOn(node);
+        lab.processes(node).pause();
     }
 
     /** SIGCONT to everything on a node. */
     void resume(String node) {
-        lab.requirePower(node);
+        lab.requirePoweredOn(node);
         lab.processes(node).resume();
     }
 
@@ -137,8 +137,8 @@ record LabFaults(LabHandle lab) {
      * As {@link #cut(String, Lab.Direction)}, but only between two nodes: everybody else hears
      * both.
      */
-    void cut(String node, String other, Lab.Direction direction) {
-        if (node.equals(other)) {
+    void cut(String node, String peer, Lab.Direction direction) {
+        if (node.equals(peer)) {
             throw new LabUsageException(
                     node + " cannot be cut off from itself; specify another node");
         }
@@ -146,20 +146,20 @@ record LabFaults(LabHandle lab) {
         new LabNetwork(state)
                 .cut(
                         state.node(node),
-                        state.node(other),
+                        state.node(peer),
                         direction != Lab.Direction.OUT,
                         direction != Lab.Direction.IN);
     }
 
-    void lose(String node) {
+    void addPacketLoss(String node) {
         var state = lab.state();
-        new LabNetwork(state).lose(state.node(node));
+        new LabNetwork(state).addPacketLoss(state.node(node));
     }
 
-    void slow(String node, int megabits) {
-        lab.requirePower(node);
+    void limitBandwidth(String node, int megabitsPerSecond) {
+        lab.requirePoweredOn(node);
         var state = lab.state();
-        new LabNetwork(state).slow(state.node(node), megabits);
+        new LabNetwork(state).limitBandwidth(state.node(node), megabitsPerSecond);
     }
 
     /** Undoes every {@link #cut} of that node, and what else its cable suffers from. */
@@ -168,34 +168,34 @@ record LabFaults(LabHandle lab) {
         new LabNetwork(state).heal(state.node(node));
     }
 
-    void flap(String node, Duration every, Duration span) {
-        if (every.toMillis() < SHORTEST_FLAP_MILLIS) {
+    void flap(String node, Duration interval, Duration duration) {
+        if (interval.toMillis() < MIN_FLAP_MILLIS) {
             throw new LabUsageException(
-                    "the flap interval must be at least " + SHORTEST_FLAP_MILLIS + " ms");
+                    "the flap interval must be at least " + MIN_FLAP_MILLIS + " ms");
         }
         var state = lab.state();
-        var cable = state.node(node);
-        var end = TimeMark.after(span);
-        long cut = every.toMillis();
+        var target = state.node(node);
+        var end = TimeMark.after(duration);
+        long intervalMillis = interval.toMillis();
         try {
-            for (long left = span.toMillis(); left > 0; left = end.remaining().toMillis()) {
-                new LabNetwork(state).cutFor(cable, Duration.ofMillis(Math.min(cut, left)));
-                Shell.pause(Math.min(2 * cut, left));
+            for (long remainingMillis = duration.toMillis(); remainingMillis > 0; remainingMillis = end.remaining().toMillis()) {
+                new LabNetwork(state).cutFor(target, Duration.ofMillis(Math.min(intervalMillis, remainingMillis)));
+                Shell.sleep(Math.min(2 * intervalMillis, remainingMillis));
             }
         } finally {
             heal(node);
         }
     }
 
-    void clock(String node, Duration ahead) {
+    void shiftClock(String node, Duration offset) {
         var files = lab.files(lab.state().node(node).name());
-        if (!files.hasClock()) {
+        if (!files.hasFakeClock()) {
             throw new LabException(
                     "the nodes in lab "
                             + lab.name()
                             + " use the host's clock; start the lab with `belay lab up --fake-clock`");
         }
-        files.setClock(ahead);
+        files.setClockOffset(offset);
     }
 
     /**
@@ -207,37 +207,37 @@ record LabFaults(LabHandle lab) {
     boolean start(String node) {
         try (var _ = LabStore.lock()) {
             var state = lab.state();
-            var known = state.node(node);
-            if (!lab.isPowered(node)) {
-                if (lab.processes(node).exists()) {
+            var target = state.node(node);
+            if (!lab.isPoweredOn(node)) {
+                if (lab.processes(node).namespaceExists()) {
                     // A fence agent cut the power.
-                    new PartFaults(lab).dropUnflushed(node);
+                    new ComponentFaultInjector(lab).dropUnflushedWrites(node);
                 }
-                var booted =
+                var bootedState =
                         lab.store()
                                 .update(
                                         lab.name(),
                                         current ->
-                                                current.with(
+                                                current.withUpdatedNode(
                                                         node,
-                                                        off ->
-                                                                off.booted(
+                                                        stoppedNode ->
+                                                                stoppedNode.withNewBoot(
                                                                         UUID.randomUUID()
                                                                                 .toString())));
-                var network = new LabNetwork(booted);
+                var network = new LabNetwork(bootedState);
                 // Whatever an earlier start that was cut short has left.
-                network.unplug(known);
-                network.plug(known);
-                new PartFaults(lab).outlastPowerCut(node);
-                lab.files(node).boot(booted, booted.node(node));
-                lab.files(node).launch(booted, booted.node(node));
+                network.detachNode(target);
+                network.attachNode(target);
+                new ComponentFaultInjector(lab).reinjectAfterPowerCut(node);
+                lab.files(node).prepareBoot(bootedState, bootedState.node(node));
+                lab.files(node).launch(bootedState, bootedState.node(node));
                 return true;
             }
-            if (lab.supervised(node)) {
+            if (lab.isSupervised(node)) {
                 return false;
             }
-            lab.jvm(node).ifPresent(lab.processes(node)::kill);
-            lab.files(node).launch(state, known);
+            lab.jvmPid(node).ifPresent(lab.processes(node)::kill);
+            lab.files(node).launch(state, target);
             return true;
         }
     }

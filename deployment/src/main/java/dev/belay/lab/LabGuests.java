@@ -21,8 +21,8 @@ import java.util.regex.Pattern;
 /** The VMs of a lab: made of the test guest, asked over the client network, seen as processes. */
 record LabGuests(LabHandle lab) {
     private static final int GUEST_PORT = 9;
-    private static final long LOOK_MILLIS = 100;
-    private static final long REPORT_SECONDS = 5;
+    private static final long POLL_MILLIS = 100;
+    private static final long REPORT_INTERVAL_SECONDS = 5;
 
     List<Qemu> qemus(String vm) {
         return qemus(vm, _ -> true);
@@ -32,22 +32,22 @@ record LabGuests(LabHandle lab) {
         return qemus(vm, process -> !process.isStopped());
     }
 
-    private List<Qemu> qemus(String vm, Predicate<NodeProcesses.Running> concerned) {
+    private List<Qemu> qemus(String vm, Predicate<NodeProcesses.ProcessInfo> filter) {
         // Some releases say more about the guest after its name.
-        var mark = Pattern.compile(" -name guest=" + Pattern.quote(vm) + "[ ,]");
-        var found = new ArrayList<Qemu>();
+        var nameOption = Pattern.compile(" -name guest=" + Pattern.quote(vm) + "[ ,]");
+        var qemus = new ArrayList<Qemu>();
         for (var node : lab.servers()) {
             lab.processes(node).all().stream()
                     .filter(process -> isQemu(process.commandLine()))
-                    .filter(process -> mark.matcher(process.commandLine()).find())
-                    .filter(concerned)
+                    .filter(process -> nameOption.matcher(process.commandLine()).find())
+                    .filter(filter)
                     .max(
-                            Comparator.comparingLong(NodeProcesses.Running::startedTicks)
-                                    .thenComparingLong(NodeProcesses.Running::pid))
+                            Comparator.comparingLong(NodeProcesses.ProcessInfo::startTimeTicks)
+                                    .thenComparingLong(NodeProcesses.ProcessInfo::pid))
                     .ifPresent(process ->
-                            found.add(new Qemu(node, process.pid(), process.startedTicks())));
+                            qemus.add(new Qemu(node, process.pid(), process.startTimeTicks())));
         }
-        return found;
+        return qemus;
     }
 
     /**
@@ -56,10 +56,10 @@ record LabGuests(LabHandle lab) {
      * at all for the moment in which QEMU takes its place.
      */
     static boolean isQemu(String commandLine) {
-        var first = commandLine.split(" ", 2)[0];
+        var executable = commandLine.split(" ", 2)[0];
         return commandLine.contains("qemu-system")
-                && !first.endsWith("leash")
-                && !first.matches("(.*/)?((ba|da)?sh|env)");
+                && !executable.endsWith("leash")
+                && !executable.matches("(.*/)?((ba|da)?sh|env)");
     }
 
     /**
@@ -67,26 +67,26 @@ record LabGuests(LabHandle lab) {
      * SYSTEM it is raised afterwards: under emulation QEMU does not notice when a checkpoint
      * changes code that a secondary has already translated, and a guest that boots changes its own.
      */
-    Guest vm(TestVm vm) {
-        return vm.level().equals("SYSTEM") && !vm.await().isZero()
-                ? raised(create(vm.withLevel("RESTART")))
+    Guest createVm(TestVm vm) {
+        return vm.level().equals("SYSTEM") && !vm.bootTimeout().isZero()
+                ? startLockstep(create(vm.withLevel("RESTART")))
                 : create(vm);
     }
 
-    private Guest raised(Guest guest) {
+    private Guest startLockstep(Guest guest) {
         LabApi.post(
                 lab.apis(),
                 "/api/v1/vms/" + guest.name() + "/protect?level=system",
                 LabStore.JSON.createObjectNode());
-        lab.progress().say("Starting lockstep for VM " + guest.name() + ".");
+        lab.progress().report("Starting lockstep for VM " + guest.name() + ".");
         return guest;
     }
 
     private Guest create(TestVm vm) {
-        vm.makeDisk(lab.sharedFolder());
-        var guest = create(vm.name(), address -> vm.spec(lab.state(), address, lab.sharedFolder()));
-        if (!vm.await().isZero()) {
-            awaitGuest(guest.address(), vm.await());
+        vm.createSharedDisk(lab.sharedDirectory());
+        var guest = create(vm.name(), address -> vm.spec(lab.state(), address, lab.sharedDirectory()));
+        if (!vm.bootTimeout().isZero()) {
+            awaitGuest(guest.address(), vm.bootTimeout());
         }
         return guest;
     }
@@ -102,90 +102,90 @@ record LabGuests(LabHandle lab) {
                                                 ? current
                                                 : current.withGuest(
                                                         vm,
-                                                        LabPlan.freeGuestAddress(
+                                                        LabPlan.firstFreeGuestAddress(
                                                                 current.number(),
                                                                 current.guests().values())));
         return String.valueOf(state.guests().get(vm));
     }
 
-    Guest create(String vm, Function<String, ObjectNode> spec) {
+    Guest create(String vm, Function<String, ObjectNode> specForAddress) {
         var address = reserveAddress(vm);
-        LabApi.post(lab.apis(), "/api/v1/vms", spec.apply(address));
-        lab.progress().say("VM " + vm + " created with address " + address);
+        LabApi.post(lab.apis(), "/api/v1/vms", specForAddress.apply(address));
+        lab.progress().report("VM " + vm + " created with address " + address);
         return new Guest(vm, address);
     }
 
-    void awaitLockstep(String vm, Duration patience) {
-        var deadline = TimeMark.after(patience);
-        var said = "";
+    void awaitLockstep(String vm, Duration timeout) {
+        var deadline = TimeMark.after(timeout);
+        var lastExplanation = "";
         while (true) {
-            var now = LabApi.get(lab.apis(), "/api/v1/vms/" + vm);
-            var how = now.map(view -> view.path("explanation").asText()).orElse("Not found.");
-            if (!how.equals(said)) {
-                said = how;
-                lab.progress().say("VM " + vm + ": " + how);
+            var status = LabApi.get(lab.apis(), "/api/v1/vms/" + vm);
+            var explanation = status.map(view -> view.path("explanation").asText()).orElse("Not found.");
+            if (!explanation.equals(lastExplanation)) {
+                lastExplanation = explanation;
+                lab.progress().report("VM " + vm + ": " + explanation);
             }
-            if (now.filter(view -> view.path("state").asText().equals("Lockstep")).isPresent()) {
+            if (status.filter(view -> view.path("state").asText().equals("Lockstep")).isPresent()) {
                 return;
             }
             if (deadline.hasPassed()) {
                 throw new LabException(
                         "VM %s did not establish lockstep within %d s: %s Belay keeps trying; check progress with `belay vm show %s --lab %s`"
-                                .formatted(vm, patience.toSeconds(), how, vm, lab.name()));
+                                .formatted(vm, timeout.toSeconds(), explanation, vm, lab.name()));
             }
-            Shell.pause(4 * LOOK_MILLIS);
+            Shell.sleep(4 * POLL_MILLIS);
         }
     }
 
     /** Waits till the guest at an address answers on port 9, and returns what it says. */
-    String awaitGuest(String address, Duration patience) {
-        var began = TimeMark.now();
-        var reported = began;
+    String awaitGuest(String address, Duration timeout) {
+        var startedAt = TimeMark.now();
+        var reportedAt = startedAt;
         while (true) {
-            var answer = ask(address);
-            if (answer.isPresent()) {
-                lab.progress().say("The guest at " + address + " is up.");
-                return answer.get();
+            var response = probe(address);
+            if (response.isPresent()) {
+                lab.progress().report("The guest at " + address + " is up.");
+                return response.get();
             }
-            if (began.isOlderThan(patience)) {
+            if (startedAt.isOlderThan(timeout)) {
                 throw new LabException(
                         "the guest at "
                                 + address
                                 + " did not respond on port "
                                 + GUEST_PORT
                                 + " within "
-                                + patience.toSeconds()
+                                + timeout.toSeconds()
                                 + " s; run `belay vm list --lab "
                                 + lab.name()
                                 + "` to check its state");
             }
-            if (reported.isOlderThan(Duration.ofSeconds(REPORT_SECONDS))) {
-                reported = TimeMark.now();
-                lab.progress().say("waiting for the guest at " + address);
+            if (reportedAt.isOlderThan(Duration.ofSeconds(REPORT_INTERVAL_SECONDS))) {
+                reportedAt = TimeMark.now();
+                lab.progress().report("waiting for the guest at " + address);
             }
-            Shell.pause(LOOK_MILLIS);
+            Shell.sleep(POLL_MILLIS);
         }
     }
 
-    private static Optional<String> ask(String address) {
+    private static Optional<String> probe(String address) {
         try (var socket = new Socket()) {
             socket.connect(new InetSocketAddress(address, GUEST_PORT), 500);
             socket.setSoTimeout(1000);
             socket.getOutputStream().write('\n');
-            var answer = socket.getInputStream().readNBytes(1);
-            if (answer.length == 0) {
+            var firstByte = socket.getInputStream().readNBytes(1);
+            if (firstByte.length == 0) {
                 return Optional.empty();
             }
-            var rest = new ByteArrayOutputStream();
-            rest.writeBytes(answer);
-            for (int next = answer[0]; next != '\n' && rest.size() < 200; ) {
-                next = socket.getInputStream().read();
-                if (next < 0) {
+            var line = new ByteArrayOutputStream();
+            line.writeBytes(firstByte);
+            for (int nextByte = firstByte[0]; nextByte != '\n' && line.size() < 200; ) {
+                nextByte = socket.getInputStream().read();
+                if (nextByte < 0) {
                     break;
                 }
-                rest.write(next);
+                line.write(nextByte);
             }
-            return Optional.of(rest.toString(StandardCharsets.UTF_8).strip());
+            return Optional.of(line.toString(StandardCharsets.UTF_8).strip());
         } catch (IOException e) {
             return Optional.empty();
         }

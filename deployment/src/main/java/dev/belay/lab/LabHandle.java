@@ -7,9 +7,9 @@ import java.util.List;
 import java.util.Optional;
 
 /** Which lab is meant, and where its parts are: its file, its nodes' folders and processes. */
-record LabHandle(LabStore store, String name, LabOptions.Progress progress) {
+record LabHandle(LabStore store, String name, LabOptions.ProgressListener progress) {
     LabState state() {
-        return store.read(name).orElseThrow(() -> store.gone(name));
+        return store.read(name).orElseThrow(() -> store.notFound(name));
     }
 
     /** Names of all nodes, servers first. */
@@ -27,31 +27,31 @@ record LabHandle(LabStore store, String name, LabOptions.Progress progress) {
     /** The APIs of all nodes that have power, and an uplink to be asked over. */
     List<URI> apis() {
         return state().nodes().stream()
-                .filter(node -> isPowered(node.name()))
-                .filter(node -> broken(node.name()).of(PartFault.Part.UPLINK).isEmpty())
+                .filter(node -> isPoweredOn(node.name()))
+                .filter(node -> faultMarkers(node.name()).faultOf(ComponentFault.Component.UPLINK).isEmpty())
                 .map(LabState.Node::api)
                 .toList();
     }
 
-    Path folder() {
-        return store.folder(name);
+    Path directory() {
+        return store.directory(name);
     }
 
-    Path sharedFolder() {
-        return folder().resolve("shared");
+    Path sharedDirectory() {
+        return directory().resolve("shared");
     }
 
     NodeFiles files(String node) {
-        return new NodeFiles(store.nodeFolder(name, node));
+        return new NodeFiles(store.nodeDirectory(name, node));
     }
 
     /** The disks that the servers have for their VMs. */
     LabDisks disks() {
-        return new LabDisks(folder());
+        return new LabDisks(directory());
     }
 
-    BrokenParts broken(String node) {
-        return new BrokenParts(store.nodeFolder(name, node));
+    FaultMarkers faultMarkers(String node) {
+        return new FaultMarkers(store.nodeDirectory(name, node));
     }
 
     NodeProcesses processes(String node) {
@@ -59,26 +59,26 @@ record LabHandle(LabStore store, String name, LabOptions.Progress progress) {
     }
 
     /** The JVM's process id, if it is there. */
-    Optional<Long> jvm(String node) {
-        var pid = files(node).jvm();
+    Optional<Long> jvmPid(String node) {
+        var pid = files(node).jvmPid();
         return pid.isPresent() && processes(node).contains(pid.getAsLong())
                 ? Optional.of(pid.getAsLong())
                 : Optional.empty();
     }
 
-    boolean supervised(String node) {
-        var pid = files(node).supervisor();
+    boolean isSupervised(String node) {
+        var pid = files(node).supervisorPid();
         return pid.isPresent() && processes(node).contains(pid.getAsLong());
     }
 
     /** Whether a node has power. After a power cut it has none. */
-    boolean isPowered(String node) {
+    boolean isPoweredOn(String node) {
         return !files(node).isOff();
     }
 
     /** Refuses a node that is off. */
-    void requirePower(String node) {
-        if (!isPowered(state().node(node).name())) {
+    void requirePoweredOn(String node) {
+        if (!isPoweredOn(state().node(node).name())) {
             throw new LabException(
                     node + " is off; run `belay lab start " + node + "` to power it on");
         }

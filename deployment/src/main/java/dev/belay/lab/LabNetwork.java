@@ -30,12 +30,12 @@ import java.util.stream.Stream;
  * the point. An uplink that is silent has a table of its name in this machine's own filter.
  */
 final class LabNetwork {
-    private static final String ALIAS = "belay-lab ";
+    private static final String ALIAS_PREFIX = "belay-lab ";
 
     /** The percentage of packets that a bad cable loses, each way. */
-    private static final int LOST_PERCENT = 5;
+    private static final int LOSS_PERCENT = 5;
 
-    private static final String FILTER =
+    private static final String SWITCH_RULES =
             """
             table bridge belay {
               set from { type ifname; flags timeout; }
@@ -52,7 +52,7 @@ final class LabNetwork {
               }
             }
             """
-                    .formatted(LOST_PERCENT);
+                    .formatted(LOSS_PERCENT);
 
     private final LabState lab;
     private final String switchNamespace;
@@ -65,11 +65,11 @@ final class LabNetwork {
     }
 
     /** A lab that has a bridge on this machine, whether or not its files are still there. */
-    record Trace(String lab, Path home, int number) {}
+    record LabBridge(String lab, Path home, int number) {}
 
     /** Makes both networks, with nothing plugged in yet. */
     void create(Path home) {
-        Shell.feed(
+        Shell.runWithInput(
                 """
                 link add name %1$s address %2$s type bridge stp_state 0 forward_delay 0
                 link set dev %1$s alias "%3$s"
@@ -78,19 +78,19 @@ final class LabNetwork {
                         .formatted(
                                 bridge,
                                 LabPlan.mac(lab.number(), 2, 0),
-                                ALIAS + lab.name() + " " + home,
+                                ALIAS_PREFIX + lab.name() + " " + home,
                                 LabPlan.gateway(lab.number())),
                 "ip",
                 "-batch",
                 "-");
-        tune("/proc/sys/net/ipv6/conf/" + bridge + "/disable_ipv6", "1");
+        trySysctl("/proc/sys/net/ipv6/conf/" + bridge + "/disable_ipv6", "1");
         // A guest that comes back is to be found at once, not at ARP's pace of a second.
-        tune("/proc/sys/net/ipv4/neigh/" + bridge + "/retrans_time_ms", "100");
-        BridgeFirewall.letThrough(bridge);
+        trySysctl("/proc/sys/net/ipv4/neigh/" + bridge + "/retrans_time_ms", "100");
+        BridgeFirewall.addAcceptRule(bridge);
         Shell.run("ip", "link", "set", "dev", bridge, "up");
         Shell.run("ip", "netns", "add", switchNamespace);
-        silenceIpv6(switchNamespace);
-        Shell.feed(
+        disableIpv6(switchNamespace);
+        Shell.runWithInput(
                 """
                 link add name cluster type bridge stp_state 0 forward_delay 0
                 link set dev cluster up
@@ -100,16 +100,16 @@ final class LabNetwork {
                 switchNamespace,
                 "-batch",
                 "-");
-        filter(FILTER);
+        runNft(SWITCH_RULES);
     }
 
     /** Makes a node's namespace and its two cables. */
-    void plug(LabState.Node node) {
+    void attachNode(LabState.Node node) {
         var namespace = LabPlan.namespace(lab.name(), node.name());
-        var uplink = uplink(node);
+        var uplink = uplinkName(node);
         Shell.run("ip", "netns", "add", namespace);
-        silenceIpv6(namespace);
-        Shell.feed(
+        disableIpv6(namespace);
+        Shell.runWithInput(
                 """
                 link add name %1$s type veth peer name up0 netns %2$s
                 link set dev %1$s master %3$s
@@ -119,19 +119,19 @@ final class LabNetwork {
                 "ip",
                 "-batch",
                 "-");
-        Shell.feed(
+        Shell.runWithInput(
                 """
                 link add name %1$s type veth peer name cl0 netns %2$s
                 link set dev %1$s master cluster
                 link set dev %1$s up
                 """
-                        .formatted(LabPlan.port(node.name()), namespace),
+                        .formatted(LabPlan.switchPort(node.name()), namespace),
                 "ip",
                 "-n",
                 switchNamespace,
                 "-batch",
                 "-");
-        Shell.feed(
+        Shell.runWithInput(
                 """
                 link set dev lo up
                 link set dev cl0 address %1$s
@@ -162,7 +162,7 @@ final class LabNetwork {
      * @return when that began, without the time that it takes to start the commands
      */
     Instant dropLinks(LabState.Node node) {
-        var micros =
+        var epochTime =
                 Shell.run(
                         "bash",
                         "-c",
@@ -171,30 +171,30 @@ final class LabNetwork {
                                 + "ip link set dev \"$2\" down || exit 1\n"
                                 + "wait $cluster",
                         switchNamespace,
-                        LabPlan.port(node.name()),
-                        uplink(node));
+                        LabPlan.switchPort(node.name()),
+                        uplinkName(node));
         return Instant.EPOCH.plus(
-                Long.parseLong(micros.strip().replace(".", "")), ChronoUnit.MICROS);
+                Long.parseLong(epochTime.strip().replace(".", "")), ChronoUnit.MICROS);
     }
 
     /**
      * Takes a node's cables and namespace away. The cables go first and by name: sockets of killed
      * processes can keep a nameless namespace alive for a while.
      */
-    void unplug(LabState.Node node) {
-        Shell.attempt("", "ip", "link", "del", uplink(node));
-        Shell.attempt("", "ip", "-n", switchNamespace, "link", "del", LabPlan.port(node.name()));
-        Shell.attempt("", "ip", "netns", "del", LabPlan.namespace(lab.name(), node.name()));
+    void detachNode(LabState.Node node) {
+        Shell.tryRun("", "ip", "link", "del", uplinkName(node));
+        Shell.tryRun("", "ip", "-n", switchNamespace, "link", "del", LabPlan.switchPort(node.name()));
+        Shell.tryRun("", "ip", "netns", "del", LabPlan.namespace(lab.name(), node.name()));
     }
 
     /** Breaks a node's cable to the client network, and both ends notice. */
     void dropUplink(LabState.Node node) {
-        Shell.run("ip", "link", "set", "dev", uplink(node), "down");
+        Shell.run("ip", "link", "set", "dev", uplinkName(node), "down");
     }
 
     /** Stops all packets at a node's port of the client bridge, and neither end notices. */
-    void silenceUplink(LabState.Node node) {
-        Shell.feed(
+    void blackholeUplink(LabState.Node node) {
+        Shell.runWithInput(
                 """
                 add table bridge %1$s
                 delete table bridge %1$s
@@ -209,75 +209,75 @@ final class LabNetwork {
                   }
                 }
                 """
-                        .formatted(uplink(node)),
+                        .formatted(uplinkName(node)),
                 "nft",
                 "-f",
                 "-");
     }
 
     /** Mends a node's uplink, even if the node has no power and so no cable. */
-    void mendUplink(LabState.Node node) {
-        forgetSilence(uplink(node));
-        Shell.attempt("", "ip", "link", "set", "dev", uplink(node), "up");
+    void repairUplink(LabState.Node node) {
+        removeBlackhole(uplinkName(node));
+        Shell.tryRun("", "ip", "link", "set", "dev", uplinkName(node), "up");
     }
 
-    private static void forgetSilence(String uplink) {
+    private static void removeBlackhole(String uplink) {
         // Added first, as what is not there cannot be deleted.
-        Shell.feed(
+        Shell.runWithInput(
                 "add table bridge %1$s\ndelete table bridge %1$s\n".formatted(uplink),
                 "nft",
                 "-f",
                 "-");
     }
 
-    private String uplink(LabState.Node node) {
+    private String uplinkName(LabState.Node node) {
         return LabPlan.uplink(lab.number(), node.index());
     }
 
     /** Cuts what a node gets or sends, in addition to what is cut already. */
-    void cut(LabState.Node node, boolean in, boolean out) {
-        filter((out ? element("add", "from", node) : "") + (in ? element("add", "to", node) : ""));
+    void cut(LabState.Node node, boolean dropIncoming, boolean dropOutgoing) {
+        runNft((dropOutgoing ? portCommand("add", "from", node) : "") + (dropIncoming ? portCommand("add", "to", node) : ""));
     }
 
     /**
      * Cuts a node's cable both ways for so long, in place of an earlier cut. The kernel ends it: on
      * a busy machine a command would come seconds late.
      */
-    void cutFor(LabState.Node node, Duration length) {
-        filter(
+    void cutFor(LabState.Node node, Duration duration) {
+        runNft(
                 Stream.of("from", "to")
                         .map(set ->
-                                removal(set, node)
+                                removeCommand(set, node)
                                         + "add element bridge belay %s { \"%s\" timeout %ds%dms }\n"
                                                 .formatted(
                                                         set,
-                                                        LabPlan.port(node.name()),
-                                                        length.toSeconds(),
-                                                        length.toMillisPart()))
+                                                        LabPlan.switchPort(node.name()),
+                                                        duration.toSeconds(),
+                                                        duration.toMillisPart()))
                         .collect(Collectors.joining()));
     }
 
     /** Cuts only what one of two nodes sends to the other, in addition to what is cut already. */
-    void cut(LabState.Node node, LabState.Node other, boolean in, boolean out) {
-        filter((out ? between("add", node, other) : "") + (in ? between("add", other, node) : ""));
+    void cut(LabState.Node node, LabState.Node peer, boolean dropIncoming, boolean dropOutgoing) {
+        runNft((dropOutgoing ? pairCommand("add", node, peer) : "") + (dropIncoming ? pairCommand("add", peer, node) : ""));
     }
 
     /** Lets a node's cable lose a few packets each way. */
-    void lose(LabState.Node node) {
-        filter(element("add", "bad", node));
+    void addPacketLoss(LabState.Node node) {
+        runNft(portCommand("add", "bad", node));
     }
 
     /**
      * Limits what a node's cable bears, each way.
      *
-     * @param megabits a second
+     * @param megabitsPerSecond a second
      */
-    void slow(LabState.Node node, int megabits) {
-        limit(switchNamespace, LabPlan.port(node.name()), megabits);
-        limit(LabPlan.namespace(lab.name(), node.name()), "cl0", megabits);
+    void limitBandwidth(LabState.Node node, int megabitsPerSecond) {
+        addRateLimit(switchNamespace, LabPlan.switchPort(node.name()), megabitsPerSecond);
+        addRateLimit(LabPlan.namespace(lab.name(), node.name()), "cl0", megabitsPerSecond);
     }
 
-    private static void limit(String namespace, String device, int megabits) {
+    private static void addRateLimit(String namespace, String device, int megabitsPerSecond) {
         Shell.run(
                 "tc",
                 "-n",
@@ -289,16 +289,16 @@ final class LabNetwork {
                 "root",
                 "tbf",
                 "rate",
-                megabits + "mbit",
+                megabitsPerSecond + "mbit",
                 "burst",
                 "64kb",
                 "latency",
                 "500ms");
     }
 
-    private void unlimit(LabState.Node node) {
+    private void removeRateLimit(LabState.Node node) {
         // A node without power has no cable, and a cable that is whole no limit.
-        Shell.attempt(
+        Shell.tryRun(
                 "",
                 "tc",
                 "-n",
@@ -306,9 +306,9 @@ final class LabNetwork {
                 "qdisc",
                 "del",
                 "dev",
-                LabPlan.port(node.name()),
+                LabPlan.switchPort(node.name()),
                 "root");
-        Shell.attempt(
+        Shell.tryRun(
                 "",
                 "tc",
                 "-n",
@@ -325,85 +325,85 @@ final class LabNetwork {
      * deleted.
      */
     void heal(LabState.Node node) {
-        var ports = Stream.of("from", "to", "bad").map(set -> removal(set, node));
-        var pairs =
+        var portCommands = Stream.of("from", "to", "bad").map(set -> removeCommand(set, node));
+        var pairCommands =
                 lab.nodes().stream()
-                        .filter(other -> !other.name().equals(node.name()))
-                        .map(other ->
+                        .filter(peer -> !peer.name().equals(node.name()))
+                        .map(peer ->
                                 Stream.of("add", "delete")
                                         .map(verb ->
-                                                between(verb, node, other)
-                                                        + between(verb, other, node))
+                                                pairCommand(verb, node, peer)
+                                                        + pairCommand(verb, peer, node))
                                         .collect(Collectors.joining()));
-        filter(Stream.concat(ports, pairs).collect(Collectors.joining()));
-        unlimit(node);
+        runNft(Stream.concat(portCommands, pairCommands).collect(Collectors.joining()));
+        removeRateLimit(node);
     }
 
-    private static String removal(String set, LabState.Node node) {
-        return element("add", set, node) + element("delete", set, node);
+    private static String removeCommand(String set, LabState.Node node) {
+        return portCommand("add", set, node) + portCommand("delete", set, node);
     }
 
-    private static String element(String verb, String set, LabState.Node node) {
+    private static String portCommand(String verb, String set, LabState.Node node) {
         return "%s element bridge belay %s { \"%s\" }\n"
-                .formatted(verb, set, LabPlan.port(node.name()));
+                .formatted(verb, set, LabPlan.switchPort(node.name()));
     }
 
-    private static String between(String verb, LabState.Node from, LabState.Node to) {
+    private static String pairCommand(String verb, LabState.Node from, LabState.Node to) {
         return "%s element bridge belay between { \"%s\" . \"%s\" }\n"
-                .formatted(verb, LabPlan.port(from.name()), LabPlan.port(to.name()));
+                .formatted(verb, LabPlan.switchPort(from.name()), LabPlan.switchPort(to.name()));
     }
 
-    private void filter(String commands) {
-        Shell.feed(commands, "ip", "netns", "exec", switchNamespace, "nft", "-f", "-");
+    private void runNft(String commands) {
+        Shell.runWithInput(commands, "ip", "netns", "exec", switchNamespace, "nft", "-f", "-");
     }
 
     /** What is cut of each node's cluster network, by node. */
-    Map<String, LabStatus.Link> links() {
-        var to = ports("to");
-        var from = ports("from");
-        var pairs = elements(switchNamespace, "list", "set", "bridge", "belay", "between");
+    Map<String, LabStatus.Link> linkStates() {
+        var blockedDestinations = portsInSet("to");
+        var blockedSources = portsInSet("from");
+        var portsInBlockedPairs = listSetElements(switchNamespace, "list", "set", "bridge", "belay", "between");
         return lab.nodes().stream()
                 .collect(
                         Collectors.toMap(
                                 LabState.Node::name,
                                 node -> {
-                                    var port = LabPlan.port(node.name());
+                                    var port = LabPlan.switchPort(node.name());
                                     var link =
                                             LabStatus.Link.of(
-                                                    to.contains(port), from.contains(port));
-                                    return link == LabStatus.Link.UP && pairs.contains(port)
+                                                    blockedDestinations.contains(port), blockedSources.contains(port));
+                                    return link == LabStatus.Link.UP && portsInBlockedPairs.contains(port)
                                             ? LabStatus.Link.CUT_PAIR
                                             : link;
                                 }));
     }
 
-    private List<String> ports(String set) {
-        return elements(switchNamespace, "list", "set", "bridge", "belay", set);
+    private List<String> portsInSet(String set) {
+        return listSetElements(switchNamespace, "list", "set", "bridge", "belay", set);
     }
 
     /** The taps whose gates are open now, as the packet filter of their server says. */
     static List<String> openTaps(String namespace) {
-        return elements(namespace, "list", "sets", "netdev");
+        return listSetElements(namespace, "list", "sets", "netdev");
     }
 
     /**
      * The interfaces in sets, also those that stand there in pairs. Empty when there is no such set
      * or namespace.
      */
-    private static List<String> elements(String namespace, String... listing) {
+    private static List<String> listSetElements(String namespace, String... nftArgs) {
         var command = new ArrayList<>(List.of("ip", "netns", "exec", namespace, "nft", "-j"));
-        command.addAll(List.of(listing));
-        var answer = Shell.attempt("", command.toArray(String[]::new));
+        command.addAll(List.of(nftArgs));
+        var result = Shell.tryRun("", command.toArray(String[]::new));
         var names = new ArrayList<String>();
-        if (answer.isOk()) {
-            for (var list : json(answer.out()).findValues("elem")) {
-                list.forEach(element -> names(element, names));
+        if (result.isOk()) {
+            for (var list : parseJson(result.out()).findValues("elem")) {
+                list.forEach(element -> collectNames(element, names));
             }
         }
         return names;
     }
 
-    private static void names(JsonNode element, List<String> names) {
+    private static void collectNames(JsonNode element, List<String> names) {
         // An element with a time-out is an object itself, its name within.
         var value = element.path("elem").path("val");
         var name = value.isMissingNode() ? element : value;
@@ -414,9 +414,9 @@ final class LabNetwork {
         }
     }
 
-    private static void silenceIpv6(String namespace) {
+    private static void disableIpv6(String namespace) {
         // IPv6 lets every cable chatter, and a counter of packets counts chatter.
-        Shell.attempt(
+        Shell.tryRun(
                 "",
                 "ip",
                 "netns",
@@ -427,7 +427,7 @@ final class LabNetwork {
                 "for i in all default; do echo 1 >/proc/sys/net/ipv6/conf/$i/disable_ipv6; done");
     }
 
-    private static void tune(String file, String value) {
+    private static void trySysctl(String file, String value) {
         try {
             Files.writeString(Path.of(file), value);
         } catch (IOException e) {
@@ -436,79 +436,79 @@ final class LabNetwork {
     }
 
     /** Every lab that has a bridge here. */
-    static List<Trace> traces() {
-        var traces = new ArrayList<Trace>();
-        for (var link : json(Shell.run("ip", "-j", "link", "show", "type", "bridge"))) {
-            trace(link).ifPresent(traces::add);
+    static List<LabBridge> labBridges() {
+        var bridges = new ArrayList<LabBridge>();
+        for (var link : parseJson(Shell.run("ip", "-j", "link", "show", "type", "bridge"))) {
+            parseBridge(link).ifPresent(bridges::add);
         }
-        return traces;
+        return bridges;
     }
 
     /** Numbers whose bridge name is taken, by a lab or by somebody else. */
-    static List<Integer> takenNumbers() {
-        var taken = new ArrayList<Integer>();
-        for (int number = 0; number <= LabPlan.HIGHEST_NUMBER; number++) {
+    static List<Integer> usedLabNumbers() {
+        var usedNumbers = new ArrayList<Integer>();
+        for (int number = 0; number <= LabPlan.MAX_LAB_NUMBER; number++) {
             if (Files.exists(Path.of("/sys/class/net", LabPlan.clientBridge(number)))) {
-                taken.add(number);
+                usedNumbers.add(number);
             }
         }
-        return taken;
+        return usedNumbers;
     }
 
-    private static Optional<Trace> trace(JsonNode link) {
+    private static Optional<LabBridge> parseBridge(JsonNode link) {
         var alias = link.path("ifalias").asText();
-        var words = alias.split(" ", 3);
+        var tokens = alias.split(" ", 3);
         var name = link.path("ifname").asText();
-        if (!alias.startsWith(ALIAS) || words.length < 3 || !name.matches("blyc[0-9]{1,2}")) {
+        if (!alias.startsWith(ALIAS_PREFIX) || tokens.length < 3 || !name.matches("blyc[0-9]{1,2}")) {
             return Optional.empty();
         }
         return Optional.of(
-                new Trace(words[1], Path.of(words[2]), Integer.parseInt(name.substring(4))));
+                new LabBridge(tokens[1], Path.of(tokens[2]), Integer.parseInt(name.substring(4))));
     }
 
     /** Kills and removes whatever this machine's kernel still has of a lab. */
     static void removeAll(String lab) {
-        var mine = new ArrayList<String>();
+        var namespaces = new ArrayList<String>();
         for (var namespace : NodeProcesses.namespaces()) {
             var node = namespace.substring(namespace.lastIndexOf('-') + 1);
             if (namespace.equals(LabPlan.namespace(lab, node))) {
-                mine.add(namespace);
+                namespaces.add(namespace);
             }
         }
         // Two rounds: a node that still lives must not start anything in another's namespace.
-        mine.forEach(namespace -> new NodeProcesses(namespace).kill(() -> {}));
+        namespaces.forEach(namespace -> new NodeProcesses(namespace).kill(() -> {}));
         // Cables by name, as sockets of killed processes can keep a nameless namespace alive for a
         // while; the bridge last, as it tells a later `up` that there is something to remove.
         var bridges =
-                traces().stream()
-                        .filter(trace -> trace.lab.equals(lab))
-                        .map(trace -> LabPlan.clientBridge(trace.number))
+                labBridges().stream()
+                        .filter(labBridge -> labBridge.lab.equals(lab))
+                        .map(labBridge -> LabPlan.clientBridge(labBridge.number))
                         .toList();
         for (var bridge : bridges) {
-            for (var link : json(Shell.run("ip", "-j", "link", "show", "master", bridge))) {
-                Shell.attempt("", "ip", "link", "del", link.path("ifname").asText());
+            for (var link : parseJson(Shell.run("ip", "-j", "link", "show", "master", bridge))) {
+                Shell.tryRun("", "ip", "link", "del", link.path("ifname").asText());
             }
         }
-        mine.forEach(namespace -> Shell.run("ip", "netns", "del", namespace));
-        bridges.forEach(LabNetwork::forgetSilences);
-        bridges.forEach(BridgeFirewall::forget);
+        namespaces.forEach(namespace -> Shell.run("ip", "netns", "del", namespace));
+        bridges.forEach(LabNetwork::removeBlackholes);
+        bridges.forEach(BridgeFirewall::removeAcceptRule);
         bridges.forEach(bridge -> Shell.run("ip", "link", "del", bridge));
     }
 
     /**
      * Removes the tables of silent uplinks, also for nodes without power, whose cables are gone.
      */
-    private static void forgetSilences(String bridge) {
+    private static void removeBlackholes(String bridge) {
         for (var table :
-                json(Shell.run("nft", "-j", "list", "tables", "bridge")).findValues("table")) {
+                parseJson(Shell.run("nft", "-j", "list", "tables", "bridge")).findValues("table")) {
             var name = table.path("name").asText();
-            if (name.startsWith(LabPlan.uplinks(bridge))) {
-                forgetSilence(name);
+            if (name.startsWith(LabPlan.uplinkPrefix(bridge))) {
+                removeBlackhole(name);
             }
         }
     }
 
-    private static JsonNode json(String text) {
+    private static JsonNode parseJson(String text) {
         try {
             return LabStore.JSON.readTree(text.isBlank() ? "[]" : text);
         } catch (JsonProcessingException e) {

@@ -14,44 +14,44 @@ import java.util.function.Consumer;
 public final class LabOptions {
     /** Where lines about the progress go. */
     @FunctionalInterface
-    public interface Progress {
-        void say(String line);
+    public interface ProgressListener {
+        void report(String line);
     }
 
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(60);
 
     private final String name;
-    private final int servers;
-    private final int witnesses;
+    private final int serverCount;
+    private final int witnessCount;
     private Path home = LabStore.defaultHome();
-    private boolean bound;
+    private boolean boundToProcess;
     private boolean replace;
     private boolean keepFailed;
-    private Duration patience = PATIENCE;
-    private List<String> program = List.of();
+    private Duration timeout = DEFAULT_TIMEOUT;
+    private List<String> nodeCommand = List.of();
     private Map<String, String> environment = Map.of();
     private String settings = "";
-    private Fence fence = Fence.OFF;
+    private FenceBehavior fence = FenceBehavior.OFF;
     private boolean fakeClock;
     private boolean encrypted;
     private boolean joining;
-    private Optional<Path> earlier = Optional.empty();
-    private Progress progress = _ -> {};
+    private Optional<Path> restoreFrom = Optional.empty();
+    private ProgressListener progress = _ -> {};
 
-    private LabOptions(String name, int servers, int witnesses) {
+    private LabOptions(String name, int serverCount, int witnessCount) {
         this.name = name;
-        this.servers = servers;
-        this.witnesses = witnesses;
+        this.serverCount = serverCount;
+        this.witnessCount = witnessCount;
     }
 
     /** A lab of real nodes that stays until it is taken down, and says nothing meanwhile. */
-    public static LabOptions of(String name, int servers, int witnesses) {
-        return new LabOptions(name, servers, witnesses);
+    public static LabOptions of(String name, int serverCount, int witnessCount) {
+        return new LabOptions(name, serverCount, witnessCount);
     }
 
     /** Where the lab's files go; its path is short, as sockets lie below it. */
-    public LabOptions withHome(Path folder) {
-        return with(copy -> copy.home = folder);
+    public LabOptions withHome(Path directory) {
+        return with(copy -> copy.home = directory);
     }
 
     /**
@@ -59,35 +59,35 @@ public final class LabOptions {
      * of any lab does it.
      */
     public LabOptions boundToThisProcess() {
-        return with(copy -> copy.bound = true);
+        return with(copy -> copy.boundToProcess = true);
     }
 
     /** Takes down a lab of that name that is up, instead of refusing. */
-    public LabOptions withReplace(boolean wanted) {
-        return with(copy -> copy.replace = wanted);
+    public LabOptions withReplace(boolean enabled) {
+        return with(copy -> copy.replace = enabled);
     }
 
     /** Leaves a lab that did not get ready, for a look at it. */
-    public LabOptions withKeepFailed(boolean wanted) {
-        return with(copy -> copy.keepFailed = wanted);
+    public LabOptions withKeepFailed(boolean enabled) {
+        return with(copy -> copy.keepFailed = enabled);
     }
 
     /** How long all nodes together may take to get ready. */
-    public LabOptions withPatience(Duration atMost) {
-        return with(copy -> copy.patience = atMost);
+    public LabOptions withStartupTimeout(Duration timeout) {
+        return with(copy -> copy.timeout = timeout);
     }
 
     /**
      * The command of a node, its configuration file to be added as last word; empty: a real node
      * from the jars beside this class.
      */
-    public LabOptions withProgram(List<String> words) {
-        return with(copy -> copy.program = List.copyOf(words));
+    public LabOptions withNodeCommand(List<String> command) {
+        return with(copy -> copy.nodeCommand = List.copyOf(command));
     }
 
-    /** The default for {@link #withProgram}. */
-    public static List<String> realNode() {
-        return NodeFiles.installedProgram();
+    /** The default for {@link #withNodeCommand}. */
+    public static List<String> defaultNodeCommand() {
+        return NodeFiles.nodeCommand();
     }
 
     /** More environment variables for the nodes, on top of this process's own {@code BELAY_*}. */
@@ -101,18 +101,18 @@ public final class LabOptions {
     }
 
     /** Gives every server a fence agent that behaves so. */
-    public LabOptions withFence(Fence behaviour) {
-        return with(copy -> copy.fence = behaviour);
+    public LabOptions withFence(FenceBehavior behavior) {
+        return with(copy -> copy.fence = behavior);
     }
 
-    /** Lets {@link Lab#clock} shift the nodes' wall clocks; needs gcc. */
-    public LabOptions withFakeClock(boolean wanted) {
-        return with(copy -> copy.fakeClock = wanted);
+    /** Lets {@link Lab#shiftClock} shift the nodes' wall clocks; needs gcc. */
+    public LabOptions withFakeClock(boolean enabled) {
+        return with(copy -> copy.fakeClock = enabled);
     }
 
     /** What nodes say to each other goes through Belay's tunnel from the start. */
-    public LabOptions withTunnel(boolean wanted) {
-        return with(copy -> copy.encrypted = wanted);
+    public LabOptions withEncryption(boolean enabled) {
+        return with(copy -> copy.encrypted = enabled);
     }
 
     /**
@@ -120,8 +120,8 @@ public final class LabOptions {
      * {@code belay join}, instead of having a list of all in their configuration. Only in such a
      * lab more of them can {@link Lab#join}.
      */
-    public LabOptions withJoining(boolean wanted) {
-        return with(copy -> copy.joining = wanted);
+    public LabOptions withJoining(boolean enabled) {
+        return with(copy -> copy.joining = enabled);
     }
 
     /**
@@ -129,30 +129,30 @@ public final class LabOptions {
      * with its data, and the cluster addresses that its journal knows. Guests keep their addresses,
      * too, which this machine reaches only if the lab happens to get its old number.
      */
-    public LabOptions withEarlier(Path folder) {
-        return with(copy -> copy.earlier = Optional.of(folder));
+    public LabOptions withRestoreFrom(Path directory) {
+        return with(copy -> copy.restoreFrom = Optional.of(directory));
     }
 
     /** Gets a line now and then about what is going on. */
-    public LabOptions withProgress(Progress listener) {
+    public LabOptions withProgress(ProgressListener listener) {
         return with(copy -> copy.progress = listener);
     }
 
     private LabOptions with(Consumer<LabOptions> change) {
-        var copy = new LabOptions(name, servers, witnesses);
+        var copy = new LabOptions(name, serverCount, witnessCount);
         copy.home = home;
-        copy.bound = bound;
+        copy.boundToProcess = boundToProcess;
         copy.replace = replace;
         copy.keepFailed = keepFailed;
-        copy.patience = patience;
-        copy.program = program;
+        copy.timeout = timeout;
+        copy.nodeCommand = nodeCommand;
         copy.environment = environment;
         copy.settings = settings;
         copy.fence = fence;
         copy.fakeClock = fakeClock;
         copy.encrypted = encrypted;
         copy.joining = joining;
-        copy.earlier = earlier;
+        copy.restoreFrom = restoreFrom;
         copy.progress = progress;
         change.accept(copy);
         return copy;
@@ -160,27 +160,27 @@ public final class LabOptions {
 
     /** The names that the nodes will have, servers first. */
     public List<String> nodes() {
-        return LabPlan.nodes(servers, witnesses).stream().map(LabPlan.Planned::name).toList();
+        return LabPlan.nodes(serverCount, witnessCount).stream().map(LabPlan.PlannedNode::name).toList();
     }
 
     String name() {
         return name;
     }
 
-    int servers() {
-        return servers;
+    int serverCount() {
+        return serverCount;
     }
 
-    int witnesses() {
-        return witnesses;
+    int witnessCount() {
+        return witnessCount;
     }
 
     Path home() {
         return home;
     }
 
-    boolean bound() {
-        return bound;
+    boolean boundToProcess() {
+        return boundToProcess;
     }
 
     boolean replace() {
@@ -191,12 +191,12 @@ public final class LabOptions {
         return keepFailed;
     }
 
-    Duration patience() {
-        return patience;
+    Duration timeout() {
+        return timeout;
     }
 
-    List<String> program() {
-        return program;
+    List<String> nodeCommand() {
+        return nodeCommand;
     }
 
     Map<String, String> environment() {
@@ -207,7 +207,7 @@ public final class LabOptions {
         return settings;
     }
 
-    Fence fence() {
+    FenceBehavior fence() {
         return fence;
     }
 
@@ -223,11 +223,11 @@ public final class LabOptions {
         return joining;
     }
 
-    Optional<Path> earlier() {
-        return earlier;
+    Optional<Path> restoreFrom() {
+        return restoreFrom;
     }
 
-    Progress progress() {
+    ProgressListener progress() {
         return progress;
     }
 }

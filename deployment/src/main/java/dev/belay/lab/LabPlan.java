@@ -15,18 +15,18 @@ import java.util.regex.Pattern;
  * 10.91.n.0/24} towards this machine and the guests (the client network).
  */
 final class LabPlan {
-    static final int HIGHEST_NUMBER = 99;
+    static final int MAX_LAB_NUMBER = 99;
     static final int API_PORT = 7350;
 
-    private static final List<String> SERVERS =
+    private static final List<String> SERVER_NAMES =
             List.of(
                     "alpha", "bravo", "charlie", "delta", "echo", "foxtrot", "golf", "hotel",
                     "india", "juliett");
-    private static final int MOST_WITNESSES = 5;
-    private static final int MOST_VOTERS = 5;
-    private static final int FIRST_NODE = 11;
-    private static final int FIRST_GUEST = 101;
-    private static final int LAST_GUEST = 199;
+    private static final int MAX_WITNESSES = 5;
+    private static final int MAX_VOTERS = 5;
+    private static final int FIRST_NODE_OCTET = 11;
+    private static final int FIRST_GUEST_OCTET = 101;
+    private static final int LAST_GUEST_OCTET = 199;
     private static final Pattern LAB_NAME = Pattern.compile("[a-z][a-z0-9-]{0,19}");
     private static final Pattern VM_NAME = Pattern.compile("[a-z0-9][a-z0-9-]{0,39}");
 
@@ -39,7 +39,7 @@ final class LabPlan {
         /** Has a vote and runs nothing. */
         WITNESS;
 
-        String word() {
+        String label() {
             return name().toLowerCase(Locale.ROOT);
         }
     }
@@ -49,10 +49,10 @@ final class LabPlan {
      *
      * @param index 0, 1, …: its place in the lab, and so its addresses
      */
-    record Planned(String name, Role role, boolean voter, int index) {}
+    record PlannedNode(String name, Role role, boolean voter, int index) {}
 
     /** Refuses a lab's name that would not do as a part of file, namespace and host names. */
-    static String checkedLabName(String name) {
+    static String requireValidLabName(String name) {
         if (!LAB_NAME.matcher(name).matches() || name.endsWith("-")) {
             throw new LabUsageException(
                     "'"
@@ -62,7 +62,7 @@ final class LabPlan {
         return name;
     }
 
-    static String checkedVmName(String name) {
+    static String requireValidVmName(String name) {
         if (!VM_NAME.matcher(name).matches() || name.endsWith("-")) {
             throw new LabUsageException(
                     "'"
@@ -77,59 +77,59 @@ final class LabPlan {
      * three or five of them, whichever odd number fits; witnesses first, as they lose their vote
      * least often.
      */
-    static List<Planned> nodes(int servers, int witnesses) {
-        if (servers < 1 || servers > SERVERS.size()) {
+    static List<PlannedNode> nodes(int servers, int witnesses) {
+        if (servers < 1 || servers > SERVER_NAMES.size()) {
             throw new LabUsageException(
-                    "a lab must have 1 to " + SERVERS.size() + " servers, not " + servers);
+                    "a lab must have 1 to " + SERVER_NAMES.size() + " servers, not " + servers);
         }
-        if (witnesses < 0 || witnesses > MOST_WITNESSES) {
+        if (witnesses < 0 || witnesses > MAX_WITNESSES) {
             throw new LabUsageException(
-                    "a lab must have 0 to " + MOST_WITNESSES + " witnesses, not " + witnesses);
+                    "a lab must have 0 to " + MAX_WITNESSES + " witnesses, not " + witnesses);
         }
-        var voters = voters(servers + witnesses);
+        var voters = voterCount(servers + witnesses);
         var votingWitnesses = Math.min(witnesses, voters);
         var votingServers = voters - votingWitnesses;
-        var nodes = new ArrayList<Planned>();
+        var nodes = new ArrayList<PlannedNode>();
         for (int i = 0; i < servers; i++) {
-            nodes.add(new Planned(SERVERS.get(i), Role.SERVER, i < votingServers, i));
+            nodes.add(new PlannedNode(SERVER_NAMES.get(i), Role.SERVER, i < votingServers, i));
         }
         for (int i = 0; i < witnesses; i++) {
             var name = i == 0 ? "witness" : "witness" + (i + 1);
-            nodes.add(new Planned(name, Role.WITNESS, i < votingWitnesses, servers + i));
+            nodes.add(new PlannedNode(name, Role.WITNESS, i < votingWitnesses, servers + i));
         }
         return List.copyOf(nodes);
     }
 
-    private static int voters(int nodes) {
-        if (nodes <= 3) {
-            return nodes;
+    private static int voterCount(int nodeCount) {
+        if (nodeCount <= 3) {
+            return nodeCount;
         }
-        return nodes < MOST_VOTERS ? 3 : MOST_VOTERS;
+        return nodeCount < MAX_VOTERS ? 3 : MAX_VOTERS;
     }
 
-    static String clusterAddress(int number, int index) {
-        return "10.90." + number + "." + (FIRST_NODE + index);
+    static String clusterAddress(int labNumber, int index) {
+        return "10.90." + labNumber + "." + (FIRST_NODE_OCTET + index);
     }
 
-    static String clientAddress(int number, int index) {
-        return "10.91." + number + "." + (FIRST_NODE + index);
+    static String clientAddress(int labNumber, int index) {
+        return "10.91." + labNumber + "." + (FIRST_NODE_OCTET + index);
     }
 
     /** This machine's own address on the client network. */
-    static String gateway(int number) {
-        return "10.91." + number + ".1";
+    static String gateway(int labNumber) {
+        return "10.91." + labNumber + ".1";
     }
 
     /** A locally administered MAC; fixed, so that a node that comes back is no stranger to ARP. */
-    static String mac(int number, int network, int index) {
+    static String mac(int labNumber, int network, int index) {
         return String.format(
-                Locale.ROOT, "02:be:1a:%02x:%02x:%02x", number, network, FIRST_NODE + index);
+                Locale.ROOT, "02:be:1a:%02x:%02x:%02x", labNumber, network, FIRST_NODE_OCTET + index);
     }
 
     /** The lowest guest address that nobody has. */
-    static String freeGuestAddress(int number, Collection<String> taken) {
-        for (int last = FIRST_GUEST; last <= LAST_GUEST; last++) {
-            var address = "10.91." + number + "." + last;
+    static String firstFreeGuestAddress(int labNumber, Collection<String> taken) {
+        for (int octet = FIRST_GUEST_OCTET; octet <= LAST_GUEST_OCTET; octet++) {
+            var address = "10.91." + labNumber + "." + octet;
             if (!taken.contains(address)) {
                 return address;
             }
@@ -138,16 +138,16 @@ final class LabPlan {
     }
 
     /** The lowest number that no lab has. */
-    static int freeNumber(Collection<Integer> taken) {
+    static int firstFreeLabNumber(Collection<Integer> taken) {
         Set<Integer> used = new HashSet<>(taken);
-        for (int number = 0; number <= HIGHEST_NUMBER; number++) {
-            if (!used.contains(number)) {
-                return number;
+        for (int labNumber = 0; labNumber <= MAX_LAB_NUMBER; labNumber++) {
+            if (!used.contains(labNumber)) {
+                return labNumber;
             }
         }
         throw new LabException(
                 "this machine has reached the limit of "
-                        + (HIGHEST_NUMBER + 1)
+                        + (MAX_LAB_NUMBER + 1)
                         + " labs; see `belay lab list`");
     }
 
@@ -161,22 +161,22 @@ final class LabPlan {
         return "belay-" + lab + "-" + node;
     }
 
-    static String clientBridge(int number) {
-        return "blyc" + number;
+    static String clientBridge(int labNumber) {
+        return "blyc" + labNumber;
     }
 
     /** This machine's end of a node's cable to the client network. */
-    static String uplink(int number, int index) {
-        return uplinks(clientBridge(number)) + index;
+    static String uplink(int labNumber, int index) {
+        return uplinkPrefix(clientBridge(labNumber)) + index;
     }
 
     /** What the names of all these cables begin with. */
-    static String uplinks(String clientBridge) {
+    static String uplinkPrefix(String clientBridge) {
         return clientBridge + "u";
     }
 
     /** The switch's end of a node's cable to the cluster network. */
-    static String port(String node) {
+    static String switchPort(String node) {
         return "c-" + node;
     }
 }

@@ -41,7 +41,7 @@ record LabState(
         List<String> program,
         Map<String, String> environment,
         String settings,
-        Fence fence,
+        FenceBehavior fence,
         boolean joining,
         List<Node> nodes,
         Map<String, String> guests) {
@@ -74,7 +74,7 @@ record LabState(
             String bootId) {
 
         /** Powered on once more. */
-        Node booted(String newBootId) {
+        Node withNewBoot(String newBootId) {
             return new Node(
                     name, role, voter, index, clusterAddress, clientAddress, boots + 1, newBootId);
         }
@@ -93,45 +93,45 @@ record LabState(
         guests = Map.copyOf(guests);
     }
 
-    Node node(String wanted) {
+    Node node(String nodeName) {
         return nodes.stream()
-                .filter(node -> node.name.equals(wanted))
+                .filter(node -> node.name.equals(nodeName))
                 .findFirst()
                 .orElseThrow(() ->
                         new LabException(
                                 "lab "
                                         + name
                                         + " has no node '"
-                                        + wanted
+                                        + nodeName
                                         + "'; its nodes are "
                                         + String.join(
                                                 ", ", nodes.stream().map(Node::name).toList())));
     }
 
-    LabState in(Phase next) {
-        return copy(next, nodes, guests);
+    LabState withPhase(Phase newPhase) {
+        return copy(newPhase, nodes, guests);
     }
 
-    LabState with(String wanted, UnaryOperator<Node> change) {
-        var changed =
+    LabState withUpdatedNode(String nodeName, UnaryOperator<Node> change) {
+        var updatedNodes =
                 nodes.stream()
-                        .map(node -> node.name.equals(wanted) ? change.apply(node) : node)
+                        .map(node -> node.name.equals(nodeName) ? change.apply(node) : node)
                         .toList();
-        return copy(phase, changed, guests);
+        return copy(phase, updatedNodes, guests);
     }
 
-    LabState withNode(Node more) {
-        return copy(phase, Stream.concat(nodes.stream(), Stream.of(more)).toList(), guests);
+    LabState withNode(Node node) {
+        return copy(phase, Stream.concat(nodes.stream(), Stream.of(node)).toList(), guests);
     }
 
-    LabState without(String gone) {
-        return copy(phase, nodes.stream().filter(node -> !node.name.equals(gone)).toList(), guests);
+    LabState withoutNode(String nodeName) {
+        return copy(phase, nodes.stream().filter(node -> !node.name.equals(nodeName)).toList(), guests);
     }
 
     LabState withGuest(String vm, String address) {
-        var all = new TreeMap<>(guests);
-        all.put(vm, address);
-        return copy(phase, nodes, all);
+        var newGuests = new TreeMap<>(guests);
+        newGuests.put(vm, address);
+        return copy(phase, nodes, newGuests);
     }
 
     /** Only these three ever change. */
@@ -147,11 +147,11 @@ record LabState(
     boolean isOwnerAlive() {
         return ProcessHandle.of(ownerPid)
                 .filter(ProcessHandle::isAlive)
-                .filter(owner -> started(owner) == ownerStarted)
+                .filter(owner -> startTimeMillis(owner) == ownerStarted)
                 .isPresent();
     }
 
-    static long started(ProcessHandle process) {
+    static long startTimeMillis(ProcessHandle process) {
         return process.info().startInstant().map(java.time.Instant::toEpochMilli).orElse(0L);
     }
 }

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.OptionalLong;
 
 /** A lab as it is now. */
-public record LabStatus(String name, Path folder, List<Node> nodes) {
+public record LabStatus(String name, Path directory, List<Node> nodes) {
     public boolean isReady() {
         return nodes.stream().allMatch(node -> node.state == State.READY);
     }
@@ -26,14 +26,14 @@ public record LabStatus(String name, Path folder, List<Node> nodes) {
         /** The node's power is cut. */
         OFF("off");
 
-        private final String word;
+        private final String label;
 
-        State(String word) {
-            this.word = word;
+        State(String label) {
+            this.label = label;
         }
 
-        public String word() {
-            return word;
+        public String label() {
+            return label;
         }
     }
 
@@ -54,24 +54,24 @@ public record LabStatus(String name, Path folder, List<Node> nodes) {
         /** The node's power is off. */
         DOWN("down");
 
-        private final String word;
+        private final String label;
 
-        Link(String word) {
-            this.word = word;
+        Link(String label) {
+            this.label = label;
         }
 
-        public String word() {
-            return word;
+        public String label() {
+            return label;
         }
 
-        static Link of(boolean in, boolean out) {
-            if (in && out) {
+        static Link of(boolean inboundCut, boolean outboundCut) {
+            if (inboundCut && outboundCut) {
                 return CUT;
             }
-            if (in) {
+            if (inboundCut) {
                 return CUT_IN;
             }
-            return out ? CUT_OUT : UP;
+            return outboundCut ? CUT_OUT : UP;
         }
     }
 
@@ -79,20 +79,20 @@ public record LabStatus(String name, Path folder, List<Node> nodes) {
      * One node as it is now.
      *
      * @param role {@code server} or {@code witness}
-     * @param why the node is not ready; empty when it is
-     * @param broken its broken parts
-     * @param jvm process id of its JVM, if that runs
-     * @param boots how many times its power was switched on
+     * @param reason the node is not ready; empty when it is
+     * @param faults its broken parts
+     * @param jvmPid process id of its JVM, if that runs
+     * @param bootCount how many times its power was switched on
      */
     public record Node(
             String name,
             String role,
             State state,
-            String why,
-            List<PartFault> broken,
+            String reason,
+            List<ComponentFault> faults,
             Link link,
             URI api,
             boolean voter,
-            OptionalLong jvm,
-            int boots) {}
+            OptionalLong jvmPid,
+            int bootCount) {}
 }

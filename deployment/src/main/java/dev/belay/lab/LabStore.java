@@ -25,43 +25,43 @@ final class LabStore {
      * The path of a Unix socket has at most 108 characters, and a replica's sockets lie below the
      * node's folder.
      */
-    private static final int LONGEST_HOME = 50;
+    private static final int MAX_HOME_LENGTH = 50;
 
     /** Numbers, bridges and namespaces are the machine's, so the lock is, too. */
     private static final Path LOCK_FILE = Path.of("/run/belay-lab.lock");
 
-    private static final ReentrantLock IN_PROCESS = new ReentrantLock();
+    private static final ReentrantLock IN_PROCESS_LOCK = new ReentrantLock();
 
     private final Path home;
 
     LabStore(Path home) {
         this.home = home.toAbsolutePath().normalize();
-        if (this.home.toString().length() > LONGEST_HOME) {
+        if (this.home.toString().length() > MAX_HOME_LENGTH) {
             throw new LabException(
                     "BELAY_LAB_HOME is too long ("
                             + this.home
                             + "): it holds Unix sockets, so the path is limited to "
-                            + LONGEST_HOME
+                            + MAX_HOME_LENGTH
                             + " characters");
         }
     }
 
     /** {@code BELAY_LAB_HOME}, else {@code /var/lib/belay/lab}. */
     static Path defaultHome() {
-        var given = System.getenv("BELAY_LAB_HOME");
-        return Path.of(given == null || given.isBlank() ? "/var/lib/belay/lab" : given);
+        var configured = System.getenv("BELAY_LAB_HOME");
+        return Path.of(configured == null || configured.isBlank() ? "/var/lib/belay/lab" : configured);
     }
 
     Path home() {
         return home;
     }
 
-    Path folder(String lab) {
+    Path directory(String lab) {
         return home.resolve(lab);
     }
 
-    Path nodeFolder(String lab, String node) {
-        return folder(lab).resolve(node);
+    Path nodeDirectory(String lab, String node) {
+        return directory(lab).resolve(node);
     }
 
     /** Held only while the machine's labs are looked at and changed, never while waiting. */
@@ -71,9 +71,9 @@ final class LabStore {
     }
 
     static Lock lock() {
-        IN_PROCESS.lock();
-        if (IN_PROCESS.getHoldCount() > 1) {
-            return IN_PROCESS::unlock;
+        IN_PROCESS_LOCK.lock();
+        if (IN_PROCESS_LOCK.getHoldCount() > 1) {
+            return IN_PROCESS_LOCK::unlock;
         }
         try {
             var channel =
@@ -86,17 +86,17 @@ final class LabStore {
                 } catch (IOException e) {
                     throw new UncheckedIOException(e);
                 } finally {
-                    IN_PROCESS.unlock();
+                    IN_PROCESS_LOCK.unlock();
                 }
             };
         } catch (IOException e) {
-            IN_PROCESS.unlock();
+            IN_PROCESS_LOCK.unlock();
             throw new LabException("cannot lock " + LOCK_FILE + ": " + e.getMessage(), e);
         }
     }
 
     /** All names that have a folder. */
-    List<String> names() {
+    List<String> labNames() {
         if (!Files.isDirectory(home)) {
             return List.of();
         }
@@ -112,11 +112,11 @@ final class LabStore {
 
     /** Absent: there is no such lab, or only a part of its files. */
     Optional<LabState> read(String lab) {
-        return read(folder(lab));
+        return read(directory(lab));
     }
 
-    static Optional<LabState> read(Path folder) {
-        var file = folder.resolve("lab.json");
+    static Optional<LabState> read(Path directory) {
+        var file = directory.resolve("lab.json");
         if (!Files.exists(file)) {
             return Optional.empty();
         }
@@ -131,12 +131,12 @@ final class LabStore {
 
     void write(LabState state) {
         try {
-            var folder = Files.createDirectories(folder(state.name()));
-            var draft = folder.resolve("lab.json.new");
-            Files.writeString(draft, JSON.writeValueAsString(state));
+            var directory = Files.createDirectories(directory(state.name()));
+            var tempFile = directory.resolve("lab.json.new");
+            Files.writeString(tempFile, JSON.writeValueAsString(state));
             Files.move(
-                    draft,
-                    folder.resolve("lab.json"),
+                    tempFile,
+                    directory.resolve("lab.json"),
                     StandardCopyOption.ATOMIC_MOVE,
                     StandardCopyOption.REPLACE_EXISTING);
         } catch (IOException e) {
@@ -146,21 +146,21 @@ final class LabStore {
 
     LabState update(String lab, UnaryOperator<LabState> change) {
         try (var _ = lock()) {
-            var changed = change.apply(read(lab).orElseThrow(() -> gone(lab)));
-            write(changed);
-            return changed;
+            var newState = change.apply(read(lab).orElseThrow(() -> notFound(lab)));
+            write(newState);
+            return newState;
         }
     }
 
-    LabException gone(String lab) {
-        var others = names();
+    LabException notFound(String lab) {
+        var existingLabs = labNames();
         return new LabException(
                 "no lab named '"
                         + lab
                         + "'"
-                        + (others.isEmpty()
+                        + (existingLabs.isEmpty()
                                 ? "; start one with `belay lab up`"
-                                : "; existing labs: " + String.join(", ", others)));
+                                : "; existing labs: " + String.join(", ", existingLabs)));
     }
 
     static void deleteTree(Path root) {

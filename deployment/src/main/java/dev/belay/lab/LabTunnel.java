@@ -10,24 +10,24 @@ import java.util.ArrayList;
 /** Gives the nodes of a lab keys, and each the others' public halves, before they start. */
 record LabTunnel(LabHandle lab) {
 
-    void plan(LabState state) {
+    void configure(LabState state) {
         try {
             var peers = new ArrayList<TunnelPeer>();
             for (var node : state.nodes()) {
-                var key = TunnelKey.of(folder(node).resolve("key")).inPublic();
-                peers.add(new TunnelPeer(node.name(), node.clusterAddress(), key, true));
+                var publicKey = TunnelKey.loadOrCreate(tunnelDirectory(node).resolve("key")).publicKey();
+                peers.add(new TunnelPeer(node.name(), node.clusterAddress(), publicKey, true));
             }
             for (var node : state.nodes()) {
-                var others =
+                var otherPeers =
                         peers.stream().filter(peer -> !peer.name().equals(node.name())).toList();
-                new TunnelPlan(0, others, true).write(folder(node).resolve("peers"));
+                new TunnelPlan(0, otherPeers, true).write(tunnelDirectory(node).resolve("peers"));
             }
         } catch (IOException e) {
             throw new LabException("cannot write the nodes' keys: " + e.getMessage(), e);
         }
     }
 
-    private Path folder(LabState.Node node) {
-        return lab.files(node.name()).data().resolve("tunnel");
+    private Path tunnelDirectory(LabState.Node node) {
+        return lab.files(node.name()).dataDirectory().resolve("tunnel");
     }
 }

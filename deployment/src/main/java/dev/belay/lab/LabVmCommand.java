@@ -25,7 +25,7 @@ final class LabVmCommand implements Callable<Integer> {
     @Option(
             names = "--level",
             defaultValue = "restart",
-            converter = Words.LevelWord.class,
+            converter = LabConverters.LevelConverter.class,
             description =
                     "Protection level: restart, component or system (default: ${DEFAULT-VALUE}).")
     private String level = "";
@@ -34,14 +34,14 @@ final class LabVmCommand implements Callable<Integer> {
             names = "--memory",
             paramLabel = "MIB",
             defaultValue = "128",
-            converter = Words.CountWord.class,
+            converter = LabConverters.PositiveIntConverter.class,
             description = "Memory in MiB (default: ${DEFAULT-VALUE}).")
-    private int memory;
+    private int memoryMib;
 
     @Option(
             names = "--disk",
             paramLabel = "KIND",
-            converter = Words.DiskWord.class,
+            converter = LabConverters.DiskConverter.class,
             description =
                     "ephemeral, shared (a 64 MiB file on shared storage), mirrored (replicated between servers) or none (default: ephemeral, or mirrored at levels component and system).")
     private TestVm.@Nullable Disk disk;
@@ -58,27 +58,27 @@ final class LabVmCommand implements Callable<Integer> {
             names = "--timeout",
             paramLabel = "SECONDS",
             defaultValue = "60",
-            converter = Words.CountWord.class,
+            converter = LabConverters.PositiveIntConverter.class,
             description =
                     "How long to wait for the guest, and then for lockstep (default: ${DEFAULT-VALUE}).")
-    private int timeout;
+    private int timeoutSeconds;
 
-    private boolean isForTwo() {
+    private boolean isLockstep() {
         return level.equalsIgnoreCase("system");
     }
 
     /** Whether two servers are to have the VM's disks. */
-    private boolean isCopied() {
+    private boolean needsMirroredDisk() {
         return !level.equalsIgnoreCase("restart");
     }
 
-    private TestVm.Disk usual() {
-        return isCopied() ? TestVm.Disk.MIRRORED : TestVm.Disk.EPHEMERAL;
+    private TestVm.Disk defaultDisk() {
+        return needsMirroredDisk() ? TestVm.Disk.MIRRORED : TestVm.Disk.EPHEMERAL;
     }
 
     /** Refuses a disk that two servers cannot have before the VM exists. */
-    private TestVm.Disk fitting(TestVm.Disk kind) {
-        if (isCopied() && kind != TestVm.Disk.MIRRORED && kind != TestVm.Disk.NONE) {
+    private TestVm.Disk requireSupportedDisk(TestVm.Disk kind) {
+        if (needsMirroredDisk() && kind != TestVm.Disk.MIRRORED && kind != TestVm.Disk.NONE) {
             throw new LabUsageException(
                     "At level %s, --disk must be mirrored or none; omit it to use a mirrored disk"
                             .formatted(level.toLowerCase(Locale.ROOT)));
@@ -88,23 +88,23 @@ final class LabVmCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        if (fastPath && isForTwo()) {
+        if (fastPath && isLockstep()) {
             throw new LabUsageException("--fast-path cannot be used at level system");
         }
-        var wanted =
+        var testVm =
                 TestVm.of(vm)
                         .withLevel(level)
-                        .withMemoryMib(memory)
+                        .withMemoryMib(memoryMib)
                         .withFastPath(fastPath)
-                        .withDisk(fitting(disk == null ? usual() : disk))
-                        .withAwait(noWait ? Duration.ZERO : Duration.ofSeconds(timeout));
-        var lab = common.lab();
-        var guest = lab.vm(wanted);
-        if (isForTwo() && !noWait) {
-            lab.awaitLockstep(guest.name(), Duration.ofSeconds(timeout));
+                        .withDisk(requireSupportedDisk(disk == null ? defaultDisk() : disk))
+                        .withBootTimeout(noWait ? Duration.ZERO : Duration.ofSeconds(timeoutSeconds));
+        var lab = common.openLab();
+        var guest = lab.createVm(testVm);
+        if (isLockstep() && !noWait) {
+            lab.awaitLockstep(guest.name(), Duration.ofSeconds(timeoutSeconds));
         }
         return common.print(
-                common.object().put("name", guest.name()).put("address", guest.address()),
+                common.newJsonObject().put("name", guest.name()).put("address", guest.address()),
                 guest.name() + (noWait ? " will respond at " : " responds at ") + guest.address());
     }
 }

@@ -25,13 +25,13 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /** A node's folder in the lab, and how the node is started from it. */
-record NodeFiles(Path folder) {
+record NodeFiles(Path directory) {
     private static final String SUPERVISOR = "supervise.sh";
     private static final String FENCE_AGENT = "fence.sh";
     private static final String SYSTEMCTL = "systemctl";
-    private static final String CLOCK = "clock.c";
+    private static final String CLOCK_SOURCE = "clock.c";
     private static final String CLOCK_LIBRARY = "clock.so";
-    private static final int LAUNCH_TRIES = 3000;
+    private static final int MAX_LAUNCH_POLLS = 3000;
 
     /** The flags that were best for a whole node: small, quick to start, with no warning lines. */
     private static final List<String> JAVA_FLAGS =
@@ -62,33 +62,33 @@ record NodeFiles(Path folder) {
      * another folder of jars; an AOT cache {@code belay.aot} beside that folder is used. {@code
      * BELAY_NODE_PROGRAM} replaces the whole command (words between blanks).
      */
-    static List<String> installedProgram() {
-        var whole = words("BELAY_NODE_PROGRAM");
-        if (!whole.isEmpty()) {
-            return whole;
+    static List<String> nodeCommand() {
+        var override = argsFromEnvironment("BELAY_NODE_PROGRAM");
+        if (!override.isEmpty()) {
+            return override;
         }
-        var lib = lib();
+        var jarDirectory = requireJarDirectory();
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(JAVA_FLAGS);
-        var cache = lib.resolveSibling("belay.aot");
-        if (Files.exists(cache)) {
-            command.add("-XX:AOTCache=" + cache);
+        var aotCache = jarDirectory.resolveSibling("belay.aot");
+        if (Files.exists(aotCache)) {
+            command.add("-XX:AOTCache=" + aotCache);
         }
-        command.addAll(words("BELAY_JAVA_OPTS"));
-        command.addAll(List.of("-cp", jars(lib), "dev.belay.Main", "node", "--config"));
+        command.addAll(argsFromEnvironment("BELAY_JAVA_OPTS"));
+        command.addAll(List.of("-cp", classPath(jarDirectory), "dev.belay.Main", "node", "--config"));
         return command;
     }
 
     /** The command line of that program; its words are to be added. */
-    static List<String> commandLine() {
-        var node = installedProgram();
-        return node.subList(0, node.indexOf("dev.belay.Main") + 1);
+    static List<String> cliCommand() {
+        var command = nodeCommand();
+        return command.subList(0, command.indexOf("dev.belay.Main") + 1);
     }
 
     /** All jars, in the launcher's order: the AOT cache fits no other. */
-    private static String jars(Path lib) {
-        try (var files = Files.list(lib)) {
+    private static String classPath(Path jarDirectory) {
+        try (var files = Files.list(jarDirectory)) {
             return files.map(Path::toString)
                     .filter(file -> file.endsWith(".jar"))
                     .sorted()
@@ -98,26 +98,26 @@ record NodeFiles(Path folder) {
         }
     }
 
-    private static List<String> words(String variable) {
-        var given = System.getenv(variable);
-        return given == null || given.isBlank() ? List.of() : List.of(given.strip().split("\\s+"));
+    private static List<String> argsFromEnvironment(String variable) {
+        var value = System.getenv(variable);
+        return value == null || value.isBlank() ? List.of() : List.of(value.strip().split("\\s+"));
     }
 
-    private static Path lib() {
-        var lib = expectedLib();
-        if (!Files.isDirectory(lib)) {
+    private static Path requireJarDirectory() {
+        var jarDirectory = configuredJarDirectory();
+        if (!Files.isDirectory(jarDirectory)) {
             throw new LabException(
-                    "Belay's jars were not found in " + lib + "; build them with `mvn package`");
+                    "Belay's jars were not found in " + jarDirectory + "; build them with `mvn package`");
         }
-        return lib.toAbsolutePath().normalize();
+        return jarDirectory.toAbsolutePath().normalize();
     }
 
-    private static Path expectedLib() {
-        var given = System.getenv("BELAY_LIB");
-        return given == null || given.isBlank() ? besideThisClass() : Path.of(given);
+    private static Path configuredJarDirectory() {
+        var value = System.getenv("BELAY_LIB");
+        return value == null || value.isBlank() ? defaultJarDirectory() : Path.of(value);
     }
 
-    private static Path besideThisClass() {
+    private static Path defaultJarDirectory() {
         try {
             var source =
                     Path.of(
@@ -136,91 +136,91 @@ record NodeFiles(Path folder) {
     }
 
     Path log() {
-        return folder.resolve("node.log");
+        return directory.resolve("node.log");
     }
 
-    Path data() {
-        return folder.resolve("data");
+    Path dataDirectory() {
+        return directory.resolve("data");
     }
 
     /** Where the disks of the node's VMs are, if they have a disk of their own. */
-    Optional<Path> disks() {
-        var disks = new LabDisks(Objects.requireNonNull(folder.getParent()));
-        var name = String.valueOf(folder.getFileName());
-        return disks.has(name) ? Optional.of(disks.folder(name)) : Optional.empty();
+    Optional<Path> diskMountPoint() {
+        var disks = new LabDisks(Objects.requireNonNull(directory.getParent()));
+        var name = String.valueOf(directory.getFileName());
+        return disks.hasDisk(name) ? Optional.of(disks.mountPoint(name)) : Optional.empty();
     }
 
-    Path run() {
-        return folder.resolve("run");
+    Path runDirectory() {
+        return directory.resolve("run");
     }
 
     Path config() {
-        return folder.resolve("belay.conf");
+        return directory.resolve("belay.conf");
     }
 
     /** Does to the folder what a machine's boot does: /run is empty, the rest as it was. */
-    void boot(LabState lab, LabState.Node node) {
+    void prepareBoot(LabState lab, LabState.Node node) {
         try {
-            LabStore.deleteTree(run());
-            Files.createDirectories(run());
-            Files.createDirectories(data());
-            Files.writeString(config(), new NodeConfig(lab, node, this).text());
-            Files.writeString(folder.resolve("boot_id"), node.bootId() + "\n");
+            LabStore.deleteTree(runDirectory());
+            Files.createDirectories(runDirectory());
+            Files.createDirectories(dataDirectory());
+            Files.writeString(config(), new NodeConfig(lab, node, this).render());
+            Files.writeString(directory.resolve("boot_id"), node.bootId() + "\n");
             install(SUPERVISOR);
             install(FENCE_AGENT);
             install(SYSTEMCTL);
-            Files.deleteIfExists(stopping());
-            Files.deleteIfExists(off());
+            Files.deleteIfExists(stoppingMarker());
+            Files.deleteIfExists(offMarker());
         } catch (IOException e) {
             throw new LabException(
                     "cannot prepare the directory for " + node.name() + ": " + e.getMessage(), e);
         }
     }
 
-    private void install(String script) throws IOException {
-        try (InputStream text = NodeFiles.class.getResourceAsStream(script)) {
-            if (text == null) {
-                throw new IllegalStateException(script + " is not on the class path");
+    private void install(String resource) throws IOException {
+        try (InputStream in = NodeFiles.class.getResourceAsStream(resource)) {
+            if (in == null) {
+                throw new IllegalStateException(resource + " is not on the class path");
             }
-            var file = folder.resolve(script);
-            Files.write(file, text.readAllBytes());
+            var file = directory.resolve(resource);
+            Files.write(file, in.readAllBytes());
             Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwxr-xr-x"));
         }
     }
 
     /** Where this node finds the agents that fence the others. */
-    Path fenceAgent(Fence fence) {
-        return folder.resolve(fence == Fence.MISSING ? "no-such-agent" : FENCE_AGENT);
+    Path fenceAgent(FenceBehavior fence) {
+        return directory.resolve(fence == FenceBehavior.MISSING ? "no-such-agent" : FENCE_AGENT);
     }
 
     /** Another node's folder. */
-    Path beside(String node) {
-        return folder.resolveSibling(node);
+    Path directoryOf(String node) {
+        return directory.resolveSibling(node);
     }
 
-    private Path off() {
-        return folder.resolve("off");
+    private Path offMarker() {
+        return directory.resolve("off");
     }
 
     /** Whether its power is cut, by {@code lab kill} or by a fence agent. */
     boolean isOff() {
-        return Files.exists(off());
+        return Files.exists(offMarker());
     }
 
     void markOff() {
-        mark(off());
+        createMarker(offMarker());
     }
 
-    private Path stopping() {
-        return folder.resolve("stopping");
+    private Path stoppingMarker() {
+        return directory.resolve("stopping");
     }
 
     /** From now on the node's systemd says that the machine stops, until it boots. */
     void markStopping() {
-        mark(stopping());
+        createMarker(stoppingMarker());
     }
 
-    private static void mark(Path file) {
+    private static void createMarker(Path file) {
         try {
             Files.writeString(file, "");
         } catch (IOException e) {
@@ -228,30 +228,30 @@ record NodeFiles(Path folder) {
         }
     }
 
-    static boolean canMakeClocks() {
-        return Files.exists(builtClock()) || Shell.isInstalled("gcc");
+    static boolean supportsFakeClock() {
+        return Files.exists(prebuiltClockLibrary()) || Shell.isInstalled("gcc");
     }
 
     /** The library of an installed copy, as its machine may have no compiler. */
-    private static Path builtClock() {
-        return expectedLib().toAbsolutePath().normalize().resolveSibling(CLOCK_LIBRARY);
+    private static Path prebuiltClockLibrary() {
+        return configuredJarDirectory().toAbsolutePath().normalize().resolveSibling(CLOCK_LIBRARY);
     }
 
-    /** Gives the node, from its next start on, a wall clock that can be {@link #setClock set}. */
-    void makeClock() {
-        var library = folder.resolve(CLOCK_LIBRARY);
-        var built = builtClock();
+    /** Gives the node, from its next start on, a wall clock that can be {@link #setClockOffset set}. */
+    void installFakeClock() {
+        var library = directory.resolve(CLOCK_LIBRARY);
+        var prebuilt = prebuiltClockLibrary();
         try {
-            Files.createDirectories(folder);
-            if (Files.exists(built)) {
-                Files.copy(built, library, StandardCopyOption.REPLACE_EXISTING);
+            Files.createDirectories(directory);
+            if (Files.exists(prebuilt)) {
+                Files.copy(prebuilt, library, StandardCopyOption.REPLACE_EXISTING);
             } else {
-                install(CLOCK);
+                install(CLOCK_SOURCE);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        if (!Files.exists(built)) {
+        if (!Files.exists(prebuilt)) {
             Shell.run(
                     "gcc",
                     "-shared",
@@ -259,23 +259,23 @@ record NodeFiles(Path folder) {
                     "-O2",
                     "-o",
                     library.toString(),
-                    folder.resolve(CLOCK).toString(),
+                    directory.resolve(CLOCK_SOURCE).toString(),
                     "-ldl");
         }
-        setClock(Duration.ZERO);
+        setClockOffset(Duration.ZERO);
     }
 
     /**
      * Sets the node's clock. That writes the file in place, as the node's processes have it mapped.
      */
-    void setClock(Duration ahead) {
+    void setClockOffset(Duration offset) {
         var nanos =
                 ByteBuffer.allocate(Long.BYTES)
                         .order(ByteOrder.nativeOrder())
-                        .putLong(ahead.toNanos())
+                        .putLong(offset.toNanos())
                         .flip();
         try (var file =
-                FileChannel.open(clock(), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+                FileChannel.open(clockOffsetFile(), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
             file.write(nanos, 0);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -283,30 +283,30 @@ record NodeFiles(Path folder) {
     }
 
     /** Whether the node was started with a clock of its own. */
-    boolean hasClock() {
-        return Files.exists(clock());
+    boolean hasFakeClock() {
+        return Files.exists(clockOffsetFile());
     }
 
-    private Path clock() {
-        return folder.resolve("clock");
+    private Path clockOffsetFile() {
+        return directory.resolve("clock");
     }
 
     /** Starts the supervisor, and with it the node, in the node's namespace. */
     void launch(LabState lab, LabState.Node node) {
         try {
-            Files.deleteIfExists(folder.resolve("supervisor.pid"));
-            Files.deleteIfExists(folder.resolve("jvm.pid"));
-            Files.deleteIfExists(folder.resolve("starts"));
+            Files.deleteIfExists(directory.resolve("supervisor.pid"));
+            Files.deleteIfExists(directory.resolve("jvm.pid"));
+            Files.deleteIfExists(directory.resolve("starts"));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        var hideDisks =
-                new LabDisks(Objects.requireNonNull(folder.getParent()))
-                        .hideFrom(
+        var hideDisksScript =
+                new LabDisks(Objects.requireNonNull(directory.getParent()))
+                        .scriptToHideOtherDisks(
                                 node.name(),
                                 lab.nodes().stream()
-                                        .filter(other -> other.role() == Role.SERVER)
-                                        .map(other -> other.name())
+                                        .filter(member -> member.role() == Role.SERVER)
+                                        .map(member -> member.name())
                                         .toList());
         var command =
                 new ArrayList<>(
@@ -317,46 +317,46 @@ record NodeFiles(Path folder) {
                                 LabPlan.namespace(lab.name(), node.name()),
                                 "bash",
                                 "-ec",
-                                hideDisks + "exec bash \"$@\"",
+                                hideDisksScript + "exec bash \"$@\"",
                                 "bash",
-                                folder.resolve(SUPERVISOR).toString(),
-                                folder.toString()));
+                                directory.resolve(SUPERVISOR).toString(),
+                                directory.toString()));
         command.addAll(lab.program());
         command.add(config().toString());
-        Shell.detach(log(), lab.environment(), command);
+        Shell.startDetached(log(), lab.environment(), command);
         // From here on the node counts as started, so that a second start sees the first.
-        for (int tries = 0; jvm().isEmpty(); tries++) {
-            if (tries == LAUNCH_TRIES) {
+        for (int polls = 0; jvmPid().isEmpty(); polls++) {
+            if (polls == MAX_LAUNCH_POLLS) {
                 throw new LabException(
                         "the supervisor on " + node.name() + " did not start; see " + log());
             }
-            Shell.pause(10);
+            Shell.sleep(10);
         }
     }
 
     /** The process that keeps the JVM running. */
-    OptionalLong supervisor() {
-        return number("supervisor.pid");
+    OptionalLong supervisorPid() {
+        return readNumber("supervisor.pid");
     }
 
-    OptionalLong jvm() {
-        return number("jvm.pid");
+    OptionalLong jvmPid() {
+        return readNumber("jvm.pid");
     }
 
     /** How often the JVM was started since the node was. */
-    long starts() {
-        return number("starts").orElse(0);
+    long startCount() {
+        return readNumber("starts").orElse(0);
     }
 
-    private OptionalLong number(String file) {
+    private OptionalLong readNumber(String file) {
         try {
-            return OptionalLong.of(Long.parseLong(Files.readString(folder.resolve(file)).strip()));
+            return OptionalLong.of(Long.parseLong(Files.readString(directory.resolve(file)).strip()));
         } catch (IOException | NumberFormatException e) {
             return OptionalLong.empty();
         }
     }
 
-    List<String> lastLines(int count) {
+    List<String> lastLogLines(int count) {
         try {
             var lines = Files.readString(log(), StandardCharsets.ISO_8859_1).lines().toList();
             return lines.subList(Math.max(0, lines.size() - count), lines.size());
@@ -366,12 +366,12 @@ record NodeFiles(Path folder) {
     }
 
     /** The environment of a node. One that is started later finds the same as the first one did. */
-    static Map<String, String> environment(Map<String, String> more) {
-        var all = new java.util.TreeMap<>(belayEnvironment());
+    static Map<String, String> environment(Map<String, String> overrides) {
+        var variables = new java.util.TreeMap<>(belayEnvironment());
         // The launcher does so, too: in the locale C Java takes files' names for ASCII.
-        all.put("LC_ALL", "C.UTF-8");
-        all.putAll(more);
-        return all;
+        variables.put("LC_ALL", "C.UTF-8");
+        variables.putAll(overrides);
+        return variables;
     }
 
     private static Map<String, String> belayEnvironment() {

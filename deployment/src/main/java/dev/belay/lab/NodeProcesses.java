@@ -19,62 +19,62 @@ import java.util.function.Predicate;
  * leashes and storage daemons outlive the node's JVM, but do not leave that namespace.
  */
 record NodeProcesses(String namespace) {
-    private static final Path NAMESPACES = Path.of("/run/netns");
+    private static final Path NETNS_DIRECTORY = Path.of("/run/netns");
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
-    private static final int CHEAP_LOOKS = 20;
+    private static final int MAX_EXIT_POLLS = 20;
 
     /**
      * A process.
      *
      * @param state as the kernel's one letter says: R, S, D, T (stopped), …
-     * @param startedTicks clock ticks (10 ms) from the machine's boot to its start
+     * @param startTimeTicks clock ticks (10 ms) from the machine's boot to its start
      * @param commandLine words separated by blanks
      */
-    record Running(long pid, char state, long startedTicks, String commandLine) {
+    record ProcessInfo(long pid, char state, long startTimeTicks, String commandLine) {
         boolean isStopped() {
             return state == 'T' || state == 't';
         }
 
         /** Whether it encrypts the node's tunnel, where this machine's kernel cannot. */
-        boolean isKernel() {
+        boolean isTunnelDaemon() {
             return commandLine.endsWith(" belay0");
         }
     }
 
     /** Whether the namespace is there at all. */
-    boolean exists() {
-        return Files.exists(NAMESPACES.resolve(namespace));
+    boolean namespaceExists() {
+        return Files.exists(NETNS_DIRECTORY.resolve(namespace));
     }
 
     /** Namespaces of this machine by name. */
     static List<String> namespaces() {
-        if (!Files.isDirectory(NAMESPACES)) {
+        if (!Files.isDirectory(NETNS_DIRECTORY)) {
             return List.of();
         }
-        try (var entries = Files.list(NAMESPACES)) {
+        try (var entries = Files.list(NETNS_DIRECTORY)) {
             return entries.map(path -> String.valueOf(path.getFileName())).sorted().toList();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    List<Running> all() {
+    List<ProcessInfo> all() {
         var link = namespaceLink();
-        var found = new ArrayList<Running>();
+        var processes = new ArrayList<ProcessInfo>();
         if (link.isEmpty()) {
-            return found;
+            return processes;
         }
         try (DirectoryStream<Path> entries = Files.newDirectoryStream(Path.of("/proc"), "[1-9]*")) {
             for (var entry : entries) {
-                look(entry, link, found);
+                addIfInNamespace(entry, link, processes);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        return found;
+        return processes;
     }
 
-    private static void look(Path entry, String link, List<Running> found) {
+    private static void addIfInNamespace(Path entry, String link, List<ProcessInfo> processes) {
         try {
             if (!Files.readSymbolicLink(entry.resolve("ns/net")).toString().equals(link)) {
                 return;
@@ -86,16 +86,16 @@ record NodeProcesses(String namespace) {
             if (state == 'Z' || state == 'X') {
                 return;
             }
-            var words =
+            var commandLine =
                     Files.readString(entry.resolve("cmdline"), StandardCharsets.ISO_8859_1)
                             .replace('\0', ' ')
                             .strip();
-            found.add(
-                    new Running(
+            processes.add(
+                    new ProcessInfo(
                             Long.parseLong(String.valueOf(entry.getFileName())),
                             state,
                             Long.parseLong(fields[19]),
-                            words));
+                            commandLine));
         } catch (IOException e) {
             // The process ended while it was being looked at.
         }
@@ -103,7 +103,7 @@ record NodeProcesses(String namespace) {
 
     /** The text by which the kernel names this namespace in /proc/PID/ns/net; empty: gone. */
     private String namespaceLink() {
-        var path = NAMESPACES.resolve(namespace);
+        var path = NETNS_DIRECTORY.resolve(namespace);
         try {
             return "net:[" + Files.getAttribute(path, "unix:ino") + "]";
         } catch (NoSuchFileException e) {
@@ -114,8 +114,8 @@ record NodeProcesses(String namespace) {
     }
 
     /** Without what does a kernel's work here, and lives as long as one. */
-    private List<Running> programs() {
-        return all().stream().filter(process -> !process.isKernel()).toList();
+    private List<ProcessInfo> allExceptTunnelDaemon() {
+        return all().stream().filter(process -> !process.isTunnelDaemon()).toList();
     }
 
     boolean contains(long pid) {
@@ -127,65 +127,65 @@ record NodeProcesses(String namespace) {
      *
      * @return just before the first signal
      */
-    Instant killPrograms() {
-        return kill(programs(), process -> !process.isKernel(), () -> {});
+    Instant killAllExceptTunnelDaemon() {
+        return kill(allExceptTunnelDaemon(), process -> !process.isTunnelDaemon(), () -> {});
     }
 
     /**
      * SIGKILL to everything, until nothing is left.
      *
-     * @param letDie runs once all have their signal
+     * @param afterSignal runs once all have their signal
      */
-    Instant kill(Runnable letDie) {
-        return kill(all(), _ -> true, letDie);
+    Instant kill(Runnable afterSignal) {
+        return kill(all(), _ -> true, afterSignal);
     }
 
-    private Instant kill(List<Running> found, Predicate<Running> concerned, Runnable letDie) {
-        var all = found.stream().map(Running::pid).toList();
-        var at = Instant.now();
-        signal("KILL", all);
-        letDie.run();
+    private Instant kill(List<ProcessInfo> processes, Predicate<ProcessInfo> filter, Runnable afterSignal) {
+        var pids = processes.stream().map(ProcessInfo::pid).toList();
+        var killedAt = Instant.now();
+        signal("KILL", pids);
+        afterSignal.run();
         // These looks cost little, as whoever measures what follows needs the processors, too.
-        for (var look = 0; look < CHEAP_LOOKS && anyLives(all); look++) {
-            Shell.pause(10);
+        for (var i = 0; i < MAX_EXIT_POLLS && isAnyAlive(pids); i++) {
+            Shell.sleep(10);
         }
-        until("killed", "KILL", concerned);
-        return at;
+        signalUntilNoneMatch("killed", "KILL", filter);
+        return killedAt;
     }
 
-    private static boolean anyLives(List<Long> pids) {
+    private static boolean isAnyAlive(List<Long> pids) {
         return pids.stream()
                 .anyMatch(pid -> ProcessHandle.of(pid).filter(ProcessHandle::isAlive).isPresent());
     }
 
     /** SIGSTOP to everything, until nothing moves. */
-    void stop() {
-        until("stopped", "STOP", process -> !process.isStopped() && !process.isKernel());
+    void pause() {
+        signalUntilNoneMatch("stopped", "STOP", process -> !process.isStopped() && !process.isTunnelDaemon());
     }
 
     /** SIGCONT to everything. */
     void resume() {
-        until("resumed", "CONT", Running::isStopped);
+        signalUntilNoneMatch("resumed", "CONT", ProcessInfo::isStopped);
     }
 
     /** SIGKILL to one, until it is gone. */
     void kill(long pid) {
-        until("killed", "KILL", process -> process.pid == pid);
+        signalUntilNoneMatch("killed", "KILL", process -> process.pid == pid);
     }
 
-    private void until(String what, String signal, Predicate<Running> concerned) {
+    private void signalUntilNoneMatch(String targetState, String signal, Predicate<ProcessInfo> filter) {
         var deadline = TimeMark.after(TIMEOUT);
         while (true) {
-            var left = all().stream().filter(concerned).map(Running::pid).toList();
-            if (left.isEmpty()) {
+            var remaining = all().stream().filter(filter).map(ProcessInfo::pid).toList();
+            if (remaining.isEmpty()) {
                 return;
             }
             if (deadline.hasPassed()) {
                 throw new LabException(
-                        "processes in " + namespace + " cannot be " + what + ": " + left);
+                        "processes in " + namespace + " cannot be " + targetState + ": " + remaining);
             }
-            signal(signal, left);
-            Shell.pause(5);
+            signal(signal, remaining);
+            Shell.sleep(5);
         }
     }
 
@@ -196,10 +196,10 @@ record NodeProcesses(String namespace) {
             pids.forEach(pid -> ProcessHandle.of(pid).ifPresent(ProcessHandle::destroyForcibly));
             return;
         }
-        var words = new ArrayList<String>(List.of("-c", "kill -s \"$0\" \"$@\"", signal));
-        pids.forEach(pid -> words.add(Long.toString(pid)));
-        words.addFirst("sh");
+        var args = new ArrayList<String>(List.of("-c", "kill -s \"$0\" \"$@\"", signal));
+        pids.forEach(pid -> args.add(Long.toString(pid)));
+        args.addFirst("sh");
         // One of them may have ended meanwhile, so the caller looks again.
-        Shell.attempt("", words.toArray(String[]::new));
+        Shell.tryRun("", args.toArray(String[]::new));
     }
 }

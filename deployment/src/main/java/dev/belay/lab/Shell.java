@@ -14,33 +14,33 @@ import java.util.concurrent.TimeUnit;
 
 /** Runs the commands of the system that the lab is made of, and says what went wrong with them. */
 final class Shell {
-    private static final long PATIENCE_SECONDS = 30;
+    private static final long TIMEOUT_SECONDS = 30;
 
     private Shell() {}
 
     /** What a command printed, and its exit code. */
-    record Result(int code, String out, String err) {
+    record Result(int exitCode, String out, String err) {
         boolean isOk() {
-            return code == 0;
+            return exitCode == 0;
         }
     }
 
     /** Runs a command that must succeed, and returns what it printed. */
-    static String run(String... words) {
-        return feed("", words);
+    static String run(String... args) {
+        return runWithInput("", args);
     }
 
     /** Like {@link #run}, with {@code input} on the command's standard input. */
-    static String feed(String input, String... words) {
-        var result = attempt(input, words);
+    static String runWithInput(String input, String... args) {
+        var result = tryRun(input, args);
         if (!result.isOk()) {
             var script = input.isBlank() ? "" : " <<<\n" + input.strip() + "\n";
             throw new LabException(
                     "`"
-                            + String.join(" ", words)
+                            + String.join(" ", args)
                             + script
                             + "` failed with exit code "
-                            + result.code
+                            + result.exitCode
                             + ": "
                             + result.err.strip());
         }
@@ -48,35 +48,35 @@ final class Shell {
     }
 
     /** Runs a command that may fail. */
-    static Result attempt(String input, String... words) {
+    static Result tryRun(String input, String... args) {
         try {
             var out = new ByteArrayOutputStream();
-            var tool = Tool.of(List.of(words)).withOutput(stream -> stream.transferTo(out));
+            var tool = Tool.of(List.of(args)).withOutputReader(stream -> stream.transferTo(out));
             var running = tool.withInput(input).start();
-            if (!running.process().waitFor(PATIENCE_SECONDS, TimeUnit.SECONDS)) {
+            if (!running.process().waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
                 running.process().destroyForcibly();
                 throw new LabException(
                         "`"
-                                + String.join(" ", words)
+                                + String.join(" ", args)
                                 + "` timed out after "
-                                + PATIENCE_SECONDS
+                                + TIMEOUT_SECONDS
                                 + " s");
             }
             var result = running.finish();
             return new Result(result.status(), out.toString(StandardCharsets.UTF_8), result.output());
         } catch (IOException e) {
-            throw new LabException("cannot run `" + words[0] + "`: " + e.getMessage(), e);
+            throw new LabException("cannot run `" + args[0] + "`: " + e.getMessage(), e);
         } catch (InterruptedException e) {
             throw interrupted(e);
         }
     }
 
     /** Starts a process that outlives this one: own session, no terminal, output to a file. */
-    static void detach(Path log, Map<String, String> environment, List<String> words) {
+    static void startDetached(Path log, Map<String, String> environment, List<String> args) {
         var command = new java.util.ArrayList<String>();
         command.add("setsid");
         command.add("--fork");
-        command.addAll(words);
+        command.addAll(args);
         try {
             var output = Redirect.appendTo(log.toFile());
             var process =
@@ -84,7 +84,7 @@ final class Shell {
                             .withRedirects(Redirect.from(new File("/dev/null")), output, output)
                             .withEnvironment(environment)
                             .spawn();
-            if (!process.waitFor(PATIENCE_SECONDS, TimeUnit.SECONDS) || process.exitValue() != 0) {
+            if (!process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS) || process.exitValue() != 0) {
                 throw new LabException(
                         "`" + String.join(" ", command) + "` did not start; see " + log);
             }
@@ -98,8 +98,8 @@ final class Shell {
     /** Whether a program of that name is on the search path. */
     static boolean isInstalled(String program) {
         var path = System.getenv().getOrDefault("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");
-        for (var folder : path.split(":")) {
-            if (!folder.isEmpty() && Files.isExecutable(Path.of(folder, program))) {
+        for (var directory : path.split(":")) {
+            if (!directory.isEmpty() && Files.isExecutable(Path.of(directory, program))) {
                 return true;
             }
         }
@@ -107,7 +107,7 @@ final class Shell {
     }
 
     /** Waits a little between two looks at something. */
-    static void pause(long millis) {
+    static void sleep(long millis) {
         try {
             Thread.sleep(millis);
         } catch (InterruptedException e) {

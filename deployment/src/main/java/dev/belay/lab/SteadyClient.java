@@ -12,25 +12,25 @@ import java.util.OptionalLong;
  */
 public final class SteadyClient implements AutoCloseable {
     /** Longer than any failover; a reply that takes longer is lost. */
-    public static final Duration LONGEST_WAIT = Duration.ofSeconds(60);
+    public static final Duration REPLY_TIMEOUT = Duration.ofSeconds(60);
 
-    private static final Duration PAUSE = Duration.ofMillis(20);
-    private static final int MORE_REPLIES = 20;
+    private static final Duration DEFAULT_INTERVAL = Duration.ofMillis(20);
+    private static final int REPLIES_UNTIL_SETTLED = 20;
 
-    private final Conversation conversation;
-    private final Duration pause;
+    private final GuestConnection connection;
+    private final Duration interval;
     private final Thread thread;
     private volatile boolean closed;
-    private volatile boolean isLast;
+    private volatile boolean finishing;
 
     private long replies;
-    private long wrong;
-    private long longestNanos;
+    private long wrongReplies;
+    private long longestWaitNanos;
 
     /** When the line was sent whose reply is awaited. */
-    private OptionalLong asked = OptionalLong.empty();
+    private OptionalLong sentAtNanos = OptionalLong.empty();
 
-    private Optional<String> broken = Optional.empty();
+    private Optional<String> failure = Optional.empty();
 
     /**
      * Talks to the test guest.
@@ -38,32 +38,32 @@ public final class SteadyClient implements AutoCloseable {
      * @throws LabException if nobody answers there
      */
     public SteadyClient(String address) {
-        this(address, PAUSE);
+        this(address, DEFAULT_INTERVAL);
     }
 
     /**
-     * @param pause between a reply and the next line
+     * @param interval between a reply and the next line
      */
-    SteadyClient(String address, Duration pause) {
-        this(new InetSocketAddress(address, Echo.PORT), pause);
+    SteadyClient(String address, Duration interval) {
+        this(new InetSocketAddress(address, EchoConnection.PORT), interval);
     }
 
-    SteadyClient(InetSocketAddress address, Duration pause) {
-        this(echo(address), pause);
+    SteadyClient(InetSocketAddress address, Duration interval) {
+        this(connectEcho(address), interval);
     }
 
     /**
-     * @param pause between a reply and the next question
+     * @param interval between a reply and the next question
      */
-    public SteadyClient(Conversation conversation, Duration pause) {
-        this.conversation = conversation;
-        this.pause = pause;
+    public SteadyClient(GuestConnection connection, Duration interval) {
+        this.connection = connection;
+        this.interval = interval;
         thread = Thread.ofPlatform().daemon().name("steady client").start(this::run);
     }
 
-    private static Conversation echo(InetSocketAddress address) {
+    private static GuestConnection connectEcho(InetSocketAddress address) {
         try {
-            return new Echo(address);
+            return new EchoConnection(address);
         } catch (IOException e) {
             throw new LabException(
                     "cannot connect to the guest at " + address + ": " + e.getMessage(), e);
@@ -73,25 +73,25 @@ public final class SteadyClient implements AutoCloseable {
     /**
      * What was seen so far.
      *
-     * @param wrong replies that were not the next one expected
-     * @param longest wait for a reply since the last {@link #forget}, also one that goes on
-     * @param broken why the connection ended, if it did
+     * @param wrongReplies replies that were not the next one expected
+     * @param longestWait wait for a reply since the last {@link #resetLongestWait}, also one that goes on
+     * @param failure why the connection ended, if it did
      */
-    public record Seen(long replies, long wrong, Duration longest, Optional<String> broken) {
-        public boolean isFlawless() {
-            return wrong == 0 && broken.isEmpty();
+    public record Stats(long replies, long wrongReplies, Duration longestWait, Optional<String> failure) {
+        public boolean isErrorFree() {
+            return wrongReplies == 0 && failure.isEmpty();
         }
     }
 
-    public synchronized Seen seen() {
-        var waiting = asked.isPresent() ? System.nanoTime() - asked.getAsLong() : 0;
-        return new Seen(replies, wrong, Duration.ofNanos(Math.max(longestNanos, waiting)), broken);
+    public synchronized Stats stats() {
+        var pendingNanos = sentAtNanos.isPresent() ? System.nanoTime() - sentAtNanos.getAsLong() : 0;
+        return new Stats(replies, wrongReplies, Duration.ofNanos(Math.max(longestWaitNanos, pendingNanos)), failure);
     }
 
     /** What was seen after some more replies: whatever the client waits for now is over then. */
-    public synchronized Seen seenSoon() {
-        var enough = replies + MORE_REPLIES;
-        while (replies < enough && broken.isEmpty() && !closed) {
+    public synchronized Stats awaitSettledStats() {
+        var targetReplies = replies + REPLIES_UNTIL_SETTLED;
+        while (replies < targetReplies && failure.isEmpty() && !closed) {
             try {
                 wait();
             } catch (InterruptedException e) {
@@ -99,31 +99,31 @@ public final class SteadyClient implements AutoCloseable {
                 throw new LabException("interrupted", e);
             }
         }
-        return seen();
+        return stats();
     }
 
     /** From now on the longest wait is counted anew. */
-    public synchronized void forget() {
-        longestNanos = 0;
+    public synchronized void resetLongestWait() {
+        longestWaitNanos = 0;
     }
 
     /** Asks nothing more, and returns what was seen once the last reply is there. */
-    public Seen finish() {
-        isLast = true;
+    public Stats finish() {
+        finishing = true;
         try {
             thread.join();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new LabException("interrupted", e);
         }
-        return seen();
+        return stats();
     }
 
     @Override
     public void close() {
         closed = true;
         try {
-            conversation.close();
+            connection.close();
         } catch (IOException e) {
             throw new LabException("cannot close the client connection", e);
         }
@@ -131,34 +131,34 @@ public final class SteadyClient implements AutoCloseable {
 
     private void run() {
         try {
-            for (long number = 1; !closed && !isLast; number++) {
-                ask();
-                note(conversation.ask(number));
-                Thread.sleep(pause);
+            for (long requestNumber = 1; !closed && !finishing; requestNumber++) {
+                recordRequest();
+                recordReply(connection.exchange(requestNumber));
+                Thread.sleep(interval);
             }
         } catch (IOException e) {
-            end(e.toString());
+            recordFailure(e.toString());
         } catch (InterruptedException e) {
-            end("interrupted");
+            recordFailure("interrupted");
         }
     }
 
-    private synchronized void ask() {
-        asked = OptionalLong.of(System.nanoTime());
+    private synchronized void recordRequest() {
+        sentAtNanos = OptionalLong.of(System.nanoTime());
     }
 
-    private synchronized void note(boolean right) {
+    private synchronized void recordReply(boolean isCorrect) {
         replies++;
-        wrong += right ? 0 : 1;
-        longestNanos = Math.max(longestNanos, System.nanoTime() - asked.orElseThrow());
-        asked = OptionalLong.empty();
+        wrongReplies += isCorrect ? 0 : 1;
+        longestWaitNanos = Math.max(longestWaitNanos, System.nanoTime() - sentAtNanos.orElseThrow());
+        sentAtNanos = OptionalLong.empty();
         notifyAll();
     }
 
-    private synchronized void end(String why) {
-        asked = OptionalLong.empty();
+    private synchronized void recordFailure(String reason) {
+        sentAtNanos = OptionalLong.empty();
         if (!closed) {
-            broken = Optional.of(why);
+            failure = Optional.of(reason);
         }
         notifyAll();
     }

@@ -10,22 +10,22 @@ import java.util.Locale;
  * A VM of the small test guest: it answers on port 9 once it is up and echoes lines on port 7.
  *
  * @param level {@code RESTART}, {@code COMPONENT} or {@code SYSTEM}
- * @param boots false: QEMU starts with nothing to boot, and costs next to nothing
- * @param await how long to wait till the guest answers; zero: do not wait
+ * @param bootsGuest false: QEMU starts with nothing to boot, and costs next to nothing
+ * @param bootTimeout how long to wait till the guest answers; zero: do not wait
  */
 public record TestVm(
         String name,
         String level,
         int memoryMib,
         Disk disk,
-        boolean boots,
-        java.time.Duration await,
+        boolean bootsGuest,
+        java.time.Duration bootTimeout,
         boolean fastPath) {
     public static final String KERNEL_OPTIONS =
             "console=ttyS0 quiet panic=-1 no_timer_check tsc=unstable sysctl.net.ipv4.tcp_syncookies=2 cryptomgr.notests";
 
     private static final int DISK_MIB = 64;
-    private static final java.time.Duration PATIENCE = java.time.Duration.ofSeconds(60);
+    private static final java.time.Duration DEFAULT_BOOT_TIMEOUT = java.time.Duration.ofSeconds(60);
 
     /** What the guest finds as its disk. */
     public enum Disk {
@@ -39,25 +39,25 @@ public record TestVm(
     }
 
     public TestVm {
-        LabPlan.checkedVmName(name);
+        LabPlan.requireValidVmName(name);
         level = level.toUpperCase(Locale.ROOT);
     }
 
     /** A VM at level RESTART with 128 MiB and an empty disk, which is waited for up to a minute. */
     public static TestVm of(String name) {
-        return new TestVm(name, "RESTART", 128, Disk.EPHEMERAL, true, PATIENCE, false);
+        return new TestVm(name, "RESTART", 128, Disk.EPHEMERAL, true, DEFAULT_BOOT_TIMEOUT, false);
     }
 
     public TestVm withLevel(String newLevel) {
-        return new TestVm(name, newLevel, memoryMib, disk, boots, await, fastPath);
+        return new TestVm(name, newLevel, memoryMib, disk, bootsGuest, bootTimeout, fastPath);
     }
 
-    public TestVm withMemoryMib(int newMemory) {
-        return new TestVm(name, level, newMemory, disk, boots, await, fastPath);
+    public TestVm withMemoryMib(int newMemoryMib) {
+        return new TestVm(name, level, newMemoryMib, disk, bootsGuest, bootTimeout, fastPath);
     }
 
     public TestVm withDisk(Disk newDisk) {
-        return new TestVm(name, level, memoryMib, newDisk, boots, await, fastPath);
+        return new TestVm(name, level, memoryMib, newDisk, bootsGuest, bootTimeout, fastPath);
     }
 
     /** The same without a guest, for when it matters only that QEMU runs. Nobody waits for it. */
@@ -65,23 +65,23 @@ public record TestVm(
         return new TestVm(name, level, memoryMib, disk, false, java.time.Duration.ZERO, fastPath);
     }
 
-    public TestVm withAwait(java.time.Duration newAwait) {
-        return new TestVm(name, level, memoryMib, disk, boots, newAwait, fastPath);
+    public TestVm withBootTimeout(java.time.Duration timeout) {
+        return new TestVm(name, level, memoryMib, disk, bootsGuest, timeout, fastPath);
     }
 
-    public TestVm withFastPath(boolean wanted) {
-        return new TestVm(name, level, memoryMib, disk, boots, await, wanted);
+    public TestVm withFastPath(boolean enabled) {
+        return new TestVm(name, level, memoryMib, disk, bootsGuest, bootTimeout, enabled);
     }
 
     /** The request that creates it, in the words of the API. */
-    ObjectNode spec(LabState lab, String address, Path sharedFolder) {
+    ObjectNode spec(LabState lab, String address, Path sharedDirectory) {
         var spec = LabStore.JSON.createObjectNode();
         spec.put("name", name);
         spec.put("cpus", 1);
         spec.put("memoryMiB", memoryMib);
         spec.put("level", level);
-        if (boots) {
-            boot(spec, lab, address);
+        if (bootsGuest) {
+            addBootOptions(spec, lab, address);
         }
         var disks = spec.putArray("disks");
         switch (disk) {
@@ -101,11 +101,11 @@ public record TestVm(
                     disks.addObject()
                             .put("name", "data")
                             .put("kind", "shared")
-                            .put("path", file(sharedFolder).toString())
+                            .put("path", sharedDiskFile(sharedDirectory).toString())
                             .put("format", "raw");
         }
         if (fastPath) {
-            disks.forEach(one -> ((ObjectNode) one).put("fastPath", true));
+            disks.forEach(diskSpec -> ((ObjectNode) diskSpec).put("fastPath", true));
         }
         spec.putArray("nics").addObject().put("bridge", "br0").put("address", address);
         spec.put("priority", 100);
@@ -118,9 +118,9 @@ public record TestVm(
      * then ends with "IO-APIC + timer doesn't work". With {@code cryptomgr.notests} it boots a
      * tenth sooner, as its kernel does not test its ciphers.
      */
-    private void boot(ObjectNode spec, LabState lab, String address) {
-        spec.put("kernel", image(lab, "BELAY_GUEST_KERNEL"));
-        spec.put("initrd", image(lab, "BELAY_GUEST_INITRD"));
+    private void addBootOptions(ObjectNode spec, LabState lab, String address) {
+        spec.put("kernel", bootFile(lab, "BELAY_GUEST_KERNEL"));
+        spec.put("initrd", bootFile(lab, "BELAY_GUEST_INITRD"));
         spec.put(
                 "commandLine",
                 KERNEL_OPTIONS
@@ -133,14 +133,14 @@ public record TestVm(
     }
 
     /** Makes the file of a shared disk, all of its blocks allocated, unless it is there. */
-    void makeDisk(Path sharedFolder) {
-        if (disk != Disk.SHARED || Files.exists(file(sharedFolder))) {
+    void createSharedDisk(Path sharedDirectory) {
+        if (disk != Disk.SHARED || Files.exists(sharedDiskFile(sharedDirectory))) {
             return;
         }
         try {
-            Files.createDirectories(sharedFolder);
+            Files.createDirectories(sharedDirectory);
             var mebibyte = new byte[1 << 20];
-            try (var out = Files.newOutputStream(file(sharedFolder))) {
+            try (var out = Files.newOutputStream(sharedDiskFile(sharedDirectory))) {
                 for (int i = 0; i < DISK_MIB; i++) {
                     out.write(mebibyte);
                 }
@@ -150,13 +150,13 @@ public record TestVm(
         }
     }
 
-    private Path file(Path sharedFolder) {
-        return sharedFolder.resolve(name + "-data.img");
+    private Path sharedDiskFile(Path sharedDirectory) {
+        return sharedDirectory.resolve(name + "-data.img");
     }
 
-    private static String image(LabState lab, String variable) {
-        var given = System.getenv(variable);
-        var path = given == null || given.isBlank() ? lab.environment().get(variable) : given;
+    private static String bootFile(LabState lab, String variable) {
+        var configured = System.getenv(variable);
+        var path = configured == null || configured.isBlank() ? lab.environment().get(variable) : configured;
         if (path == null || path.isBlank()) {
             throw new LabException(
                     variable

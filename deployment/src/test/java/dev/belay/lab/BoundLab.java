@@ -8,14 +8,14 @@ final class BoundLab {
     private BoundLab() {}
 
     /** Words: home, name, then the command of a node. */
-    public static void main(String[] words) {
+    public static void main(String[] args) {
         var lab =
                 Lab.up(
-                        LabOptions.of(words[1], 2, 1)
-                                .withHome(Path.of(words[0]))
-                                .withProgram(List.of(words).subList(2, words.length))
+                        LabOptions.of(args[1], 2, 1)
+                                .withHome(Path.of(args[0]))
+                                .withNodeCommand(List.of(args).subList(2, args.length))
                                 .boundToThisProcess());
         System.out.println("up: " + lab.name());
-        Shell.pause(Long.MAX_VALUE);
+        Shell.sleep(Long.MAX_VALUE);
     }
 }

@@ -12,14 +12,14 @@ class BridgeFirewallTest {
     private static final String BRIDGE = "blyc-test";
 
     @Test
-    void whatGoesThroughALabsBridgeIsAcceptedAheadOfDockersRules() {
+    void insertsAcceptRuleBeforeAllOtherRules() {
         assumeTrue(Shell.isInstalled("iptables"), "nobody filters with iptables here");
-        BridgeFirewall.letThrough(BRIDGE);
+        BridgeFirewall.addAcceptRule(BRIDGE);
         try {
             assertThat(rules().lines().filter(rule -> rule.startsWith("-A")).findFirst())
                     .contains("-A FORWARD -i blyc-test -o blyc-test -j ACCEPT");
         } finally {
-            BridgeFirewall.forget(BRIDGE);
+            BridgeFirewall.removeAcceptRule(BRIDGE);
         }
         assertThat(rules()).doesNotContain(BRIDGE);
     }

@@ -22,34 +22,34 @@ import org.junit.jupiter.api.Test;
 
 /** Orders to a node that ends while it hears them, with another one beside it. */
 class LabApiTest {
-    private static final InetAddress HERE = InetAddress.getLoopbackAddress();
+    private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
 
-    private final List<String> heard = new CopyOnWriteArrayList<>();
-
-    @SuppressWarnings("NullAway.Init")
-    private ServerSocket ending;
+    private final List<String> receivedMethods = new CopyOnWriteArrayList<>();
 
     @SuppressWarnings("NullAway.Init")
-    private HttpServer other;
+    private ServerSocket failingNode;
+
+    @SuppressWarnings("NullAway.Init")
+    private HttpServer healthyNode;
 
     @BeforeEach
-    void listen() throws IOException {
-        ending = new ServerSocket(0, 1, HERE);
-        Thread.ofVirtual().start(this::endEach);
-        other = HttpServer.create(new InetSocketAddress(HERE, 0), 1);
-        other.createContext(
+    void startNodes() throws IOException {
+        failingNode = new ServerSocket(0, 1, LOOPBACK);
+        Thread.ofVirtual().start(this::dropEachConnection);
+        healthyNode = HttpServer.create(new InetSocketAddress(LOOPBACK, 0), 1);
+        healthyNode.createContext(
                 "/",
                 exchange -> {
-                    heard.add(exchange.getRequestMethod());
+                    receivedMethods.add(exchange.getRequestMethod());
                     exchange.sendResponseHeaders(204, -1);
                     exchange.close();
                 });
-        other.start();
+        healthyNode.start();
     }
 
-    private void endEach() {
-        while (!ending.isClosed()) {
-            try (var connection = ending.accept()) {
+    private void dropEachConnection() {
+        while (!failingNode.isClosed()) {
+            try (var connection = failingNode.accept()) {
                 int _ = connection.getInputStream().read();
             } catch (IOException _) {
                 // The test is over.
@@ -58,40 +58,40 @@ class LabApiTest {
     }
 
     @AfterEach
-    void close() throws IOException {
-        ending.close();
-        other.stop(0);
+    void stopNodes() throws IOException {
+        failingNode.close();
+        healthyNode.stop(0);
     }
 
     private List<URI> apis() {
-        return List.of(api(ending.getLocalPort()), api(other.getAddress().getPort()));
+        return List.of(api(failingNode.getLocalPort()), api(healthyNode.getAddress().getPort()));
     }
 
     private static URI api(int port) {
-        return URI.create("http://%s:%d".formatted(HERE.getHostAddress(), port));
+        return URI.create("http://%s:%d".formatted(LOOPBACK.getHostAddress(), port));
     }
 
     @Test
-    void whatMayHaveBeenDeletedIsDeletedAgain() {
+    void retriesDeleteOnNextNodeWhenOutcomeIsUnknown() {
         LabApi.delete(apis(), "/vms/web");
 
-        assertThat(heard).containsExactly("DELETE");
+        assertThat(receivedMethods).containsExactly("DELETE");
     }
 
     @Test
-    void whatMayHaveBeenDoneIsNotDoneTwice() {
+    void doesNotRetryPostWhenOutcomeIsUnknown() {
         assertThatThrownBy(() -> LabApi.post(apis(), "/vms", LabStore.JSON.createObjectNode()))
                 .isInstanceOf(LabException.class)
                 .hasMessageContaining("no node accepted the request for /vms");
-        assertThat(heard).isEmpty();
+        assertThat(receivedMethods).isEmpty();
     }
 
     /** As a server's address does that was cut from power and is on again. */
     @Test
-    void anOrderTakesNoConnectionThatAnEarlierQuestionLeft() throws IOException {
-        try (var forgetful = new ServerSocket(0, 50, HERE)) {
-            Thread.ofVirtual().start(() -> answerEachConnectionOnce(forgetful));
-            var apis = List.of(api(forgetful.getLocalPort()));
+    void postDoesNotReuseEarlierConnection() throws IOException {
+        try (var server = new ServerSocket(0, 50, LOOPBACK)) {
+            Thread.ofVirtual().start(() -> serveOneRequestPerConnection(server));
+            var apis = List.of(api(server.getLocalPort()));
 
             assertThat(LabApi.get(apis, "/vms")).isPresent();
             assertThat(LabApi.post(apis, "/vms", LabStore.JSON.createObjectNode())).isEmpty();
@@ -100,27 +100,27 @@ class LabApiTest {
     }
 
     /** It offers to keep each connection, and hangs up when a second request comes by it. */
-    private static void answerEachConnectionOnce(ServerSocket server) {
+    private static void serveOneRequestPerConnection(ServerSocket server) {
         while (!server.isClosed()) {
             try {
                 var connection = server.accept();
-                Thread.ofVirtual().start(() -> answerOnce(connection));
+                Thread.ofVirtual().start(() -> respondOnce(connection));
             } catch (IOException _) {
                 // The test is over.
             }
         }
     }
 
-    private static void answerOnce(Socket connection) {
+    private static void respondOnce(Socket connection) {
         try (connection) {
             var in = new BufferedReader(new InputStreamReader(connection.getInputStream(), UTF_8));
-            int length = 0;
+            int contentLength = 0;
             for (var line = in.readLine(); line != null && !line.isEmpty(); line = in.readLine()) {
                 if (line.toLowerCase(Locale.ROOT).startsWith("content-length:")) {
-                    length = Integer.parseInt(line.substring(line.indexOf(':') + 1).strip());
+                    contentLength = Integer.parseInt(line.substring(line.indexOf(':') + 1).strip());
                 }
             }
-            long _ = in.skip(length);
+            long _ = in.skip(contentLength);
             connection
                     .getOutputStream()
                     .write("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}".getBytes(UTF_8));

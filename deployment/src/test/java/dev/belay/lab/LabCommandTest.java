@@ -12,17 +12,17 @@ import picocli.CommandLine;
 class LabCommandTest {
     private final StringWriter err = new StringWriter();
 
-    private int lab(String... words) {
-        return LabCommand.plainErrors(new CommandLine(new LabCommand()))
+    private int runLab(String... args) {
+        return LabCommand.withErrorHandler(new CommandLine(new LabCommand()))
                 .setErr(new PrintWriter(err))
-                .execute(words);
+                .execute(args);
     }
 
     /** Its nodes would refuse to start, one by one. */
     @ParameterizedTest
     @CsvSource({"2, 0", "1, 1"})
-    void aLabOfTwoNodesIsRefusedBeforeAnythingIsStarted(String servers, String witnesses) {
-        assertThat(lab("up", "--servers", servers, "--witnesses", witnesses)).isEqualTo(2);
+    void rejectsTwoNodeLabBeforeStartingAnything(String servers, String witnesses) {
+        assertThat(runLab("up", "--servers", servers, "--witnesses", witnesses)).isEqualTo(2);
         assertThat(err.toString()).startsWith("belay: a two-node cluster").contains("three");
     }
 
@@ -44,9 +44,9 @@ class LabCommandTest {
         "vm Web, 40 lowercase letters",
         "vm web --level system --disk shared, mirrored or none",
     })
-    void whatCannotBeEndsWith2AndSaysWhatCan(String words, String told) {
-        assertThat(lab(words.split(" "))).isEqualTo(2);
-        assertThat(err.toString()).contains(told);
+    void invalidArgumentExitsWithCode2AndListsValidValues(String args, String expectedMessage) {
+        assertThat(runLab(args.split(" "))).isEqualTo(2);
+        assertThat(err.toString()).contains(expectedMessage);
     }
 
     /** After {@code --} stand only words, but nobody names a node so. */
@@ -59,19 +59,19 @@ class LabCommandTest {
         "vm show -- --name x, vm show -- --name x",
         "lab status --name x, lab status --name x"
     })
-    void theLabIsNamedAnywhere(String typed, String read) {
-        assertThat(LabCommand.inOrder(typed.split(" "))).containsExactly(read.split(" "));
+    void acceptsCommonOptionsAfterDoubleDash(String input, String expected) {
+        assertThat(LabCommand.hoistCommonOptions(input.split(" "))).containsExactly(expected.split(" "));
     }
 
     @Test
-    void whatFailsEndsWith1() {
-        assertThat(lab("status", "--name", "no-such-lab")).isEqualTo(1);
+    void missingLabExitsWithCode1() {
+        assertThat(runLab("status", "--name", "no-such-lab")).isEqualTo(1);
         assertThat(err.toString()).startsWith("belay: no lab named 'no-such-lab'");
     }
 
     @Test
-    void aWrongWordEndsWith2() {
-        assertThat(lab("cut", "alpha", "--direction", "up")).isEqualTo(2);
+    void unknownEnumValueExitsWithCode2() {
+        assertThat(runLab("cut", "alpha", "--direction", "up")).isEqualTo(2);
         assertThat(err.toString()).contains("'up' is not one of in, out, both");
     }
 }

@@ -14,7 +14,7 @@ class LabGuestsTest {
         "/lib/ld-linux-x86-64.so.2, true",
         "'', true"
     })
-    void aProgramThatLaunchesQemuIsNotQemu(String launcher, boolean isQemu) {
+    void distinguishesQemuFromItsLaunchers(String launcher, boolean isQemu) {
         assertThat(
                         LabGuests.isQemu(
                                 (launcher + " /bin/qemu-system-x86_64 -name guest=web").strip()))

@@ -11,14 +11,14 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class LabPlanTest {
     @Test
-    void theSmallestClusterIsTwoServersAndAWitnessAndAllOfThemVote() {
+    void allNodesVoteInThreeNodeLab() {
         var nodes = LabPlan.nodes(2, 1);
 
         assertThat(nodes)
                 .containsExactly(
-                        new LabPlan.Planned("alpha", LabPlan.Role.SERVER, true, 0),
-                        new LabPlan.Planned("bravo", LabPlan.Role.SERVER, true, 1),
-                        new LabPlan.Planned("witness", LabPlan.Role.WITNESS, true, 2));
+                        new LabPlan.PlannedNode("alpha", LabPlan.Role.SERVER, true, 0),
+                        new LabPlan.PlannedNode("bravo", LabPlan.Role.SERVER, true, 1),
+                        new LabPlan.PlannedNode("witness", LabPlan.Role.WITNESS, true, 2));
     }
 
     @ParameterizedTest
@@ -33,27 +33,27 @@ class LabPlanTest {
         "10, 1, alpha bravo charlie delta witness",
         "1, 5, witness witness2 witness3 witness4 witness5",
     })
-    void threeOrFiveVoteWhereThereAreMoreAndWitnessesComeFirst(
-            int servers, int witnesses, String voters) {
+    void picksAtMostFiveVotersAndPrefersWitnesses(
+            int servers, int witnesses, String expectedVoters) {
         var names =
                 LabPlan.nodes(servers, witnesses).stream()
-                        .filter(LabPlan.Planned::voter)
-                        .map(LabPlan.Planned::name)
+                        .filter(LabPlan.PlannedNode::voter)
+                        .map(LabPlan.PlannedNode::name)
                         .toList();
 
-        assertThat(names).containsExactlyInAnyOrder(voters.split(" "));
+        assertThat(names).containsExactlyInAnyOrder(expectedVoters.split(" "));
     }
 
     @ParameterizedTest
     @CsvSource({"0, 1", "11, 1", "2, -1", "2, 6"})
-    void aSizeThatCannotBeIsRefused(int servers, int witnesses) {
+    void rejectsInvalidNodeCounts(int servers, int witnesses) {
         assertThatThrownBy(() -> LabPlan.nodes(servers, witnesses))
                 .isInstanceOf(LabException.class)
                 .hasMessageContaining("a lab must have");
     }
 
     @Test
-    void everyLabHasItsOwnNetworks() {
+    void derivesAddressesFromLabNumber() {
         assertThat(LabPlan.clusterAddress(7, 0)).isEqualTo("10.90.7.11");
         assertThat(LabPlan.clientAddress(7, 2)).isEqualTo("10.91.7.13");
         assertThat(LabPlan.gateway(7)).isEqualTo("10.91.7.1");
@@ -62,31 +62,31 @@ class LabPlanTest {
 
     @Test
     void guestsGetTheLowestFreeAddress() {
-        assertThat(LabPlan.freeGuestAddress(3, List.of())).isEqualTo("10.91.3.101");
-        assertThat(LabPlan.freeGuestAddress(3, List.of("10.91.3.101", "10.91.3.103")))
+        assertThat(LabPlan.firstFreeGuestAddress(3, List.of())).isEqualTo("10.91.3.101");
+        assertThat(LabPlan.firstFreeGuestAddress(3, List.of("10.91.3.101", "10.91.3.103")))
                 .isEqualTo("10.91.3.102");
     }
 
     @Test
     void labsGetTheLowestFreeNumber() {
-        assertThat(LabPlan.freeNumber(List.of())).isZero();
-        assertThat(LabPlan.freeNumber(List.of(0, 1, 3))).isEqualTo(2);
-        var all = java.util.stream.IntStream.rangeClosed(0, 99).boxed().toList();
-        assertThatThrownBy(() -> LabPlan.freeNumber(all)).isInstanceOf(LabException.class);
+        assertThat(LabPlan.firstFreeLabNumber(List.of())).isZero();
+        assertThat(LabPlan.firstFreeLabNumber(List.of(0, 1, 3))).isEqualTo(2);
+        var allNumbers = java.util.stream.IntStream.rangeClosed(0, 99).boxed().toList();
+        assertThatThrownBy(() -> LabPlan.firstFreeLabNumber(allNumbers)).isInstanceOf(LabException.class);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "Lab", "1st", "a b", "a/b", "..", "a-", "abcdefghijklmnopqrstu"})
-    void aNameThatIsNoPartOfAFileNameIsRefused(String name) {
-        assertThatThrownBy(() -> LabPlan.checkedLabName(name)).isInstanceOf(LabException.class);
+    void rejectsInvalidLabName(String name) {
+        assertThatThrownBy(() -> LabPlan.requireValidLabName(name)).isInstanceOf(LabException.class);
     }
 
     @Test
-    void interfaceNamesFitTheKernel() {
-        var longest = 15;
-        assertThat(LabPlan.uplink(99, 14)).hasSizeLessThanOrEqualTo(longest);
+    void interfaceNamesFitKernelLimit() {
+        var maxLength = 15;
+        assertThat(LabPlan.uplink(99, 14)).hasSizeLessThanOrEqualTo(maxLength);
         for (var node : LabPlan.nodes(10, 5)) {
-            assertThat(LabPlan.port(node.name())).hasSizeLessThanOrEqualTo(longest);
+            assertThat(LabPlan.switchPort(node.name())).hasSizeLessThanOrEqualTo(maxLength);
             // Namespaces are told apart by what comes after the last '-'.
             assertThat(node.name()).doesNotContain("-");
         }

@@ -13,15 +13,15 @@ import org.junit.jupiter.api.Test;
 
 /** Real namespaces and cables, with stand-ins for the nodes. Needs root. */
 @Tag("tools")
-class LabTest extends StandInLabs {
+class LabTest extends FakeNodeLabFixture {
     /** Classes that run side by side have labs of their own names. */
-    private static final String NAME = "lab-test";
+    private static final String LAB_NAME = "lab-test";
 
     @Test
-    void aLabComesUpAndGoesWithoutATrace() {
-        var before = traces();
+    void teardownRemovesAllProcessesKernelObjectsAndFiles() {
+        var initialKernelObjects = kernelObjects();
 
-        var lab = Lab.up(options(NAME));
+        var lab = Lab.up(options(LAB_NAME));
 
         awaitAllReady(lab);
         assertThat(lab.nodes()).containsExactly("alpha", "bravo", "witness");
@@ -32,29 +32,29 @@ class LabTest extends StandInLabs {
         lab.down();
 
         assertThat(pids).noneMatch(pid -> ProcessHandle.of(pid).isPresent() && !isZombie(pid));
-        assertThat(traces()).isEqualTo(before);
+        assertThat(kernelObjects()).isEqualTo(initialKernelObjects);
         assertThat(home).isEmptyDirectory();
-        until(() -> loops(home).isEmpty());
+        awaitCondition(() -> loopDeviceFilesUnder(home).isEmpty());
         lab.down();
     }
 
     /** Guests get their addresses from their lab's network. */
     @Test
-    void labsStandSideBySideWhereverTheyLiveEachWithItsOwnNetwork() {
-        var elsewhere = home.resolve("elsewhere");
-        try (var one = Lab.up(options(NAME));
-                var two = Lab.up(options(NAME + "-2"));
-                var three = Lab.up(options(NAME + "-3").withHome(elsewhere))) {
-            var labs = List.of(one, two, three);
-            labs.forEach(StandInLabs::awaitAllReady);
+    void labsGetDistinctSubnetsEvenInDifferentDirectories() {
+        var otherHome = home.resolve("elsewhere");
+        try (var firstLab = Lab.up(options(LAB_NAME));
+                var secondLab = Lab.up(options(LAB_NAME + "-2"));
+                var thirdLab = Lab.up(options(LAB_NAME + "-3").withHome(otherHome))) {
+            var labs = List.of(firstLab, secondLab, thirdLab);
+            labs.forEach(FakeNodeLabFixture::awaitAllReady);
             assertThat(labs).extracting(LabTest::clientNetwork).doesNotHaveDuplicates();
-            assertThat(Lab.list(home)).containsExactly(NAME, NAME + "-2");
-            assertThat(Lab.list(elsewhere)).containsExactly(NAME + "-3");
+            assertThat(Lab.list(home)).containsExactly(LAB_NAME, LAB_NAME + "-2");
+            assertThat(Lab.list(otherHome)).containsExactly(LAB_NAME + "-3");
 
-            one.down();
+            firstLab.down();
 
-            awaitAllReady(two);
-            awaitAllReady(three);
+            awaitAllReady(secondLab);
+            awaitAllReady(thirdLab);
         }
     }
 
@@ -63,67 +63,67 @@ class LabTest extends StandInLabs {
     }
 
     @Test
-    void aLabThatIsUpIsNotReplacedUnasked() {
-        try (var lab = Lab.up(options(NAME))) {
-            assertThatThrownBy(() -> Lab.up(options(NAME)))
+    void replacesRunningLabOnlyOnRequest() {
+        try (var lab = Lab.up(options(LAB_NAME))) {
+            assertThatThrownBy(() -> Lab.up(options(LAB_NAME)))
                     .isInstanceOf(LabException.class)
                     .hasMessageContaining("already up");
             awaitAllReady(lab);
 
-            Lab.up(options(NAME).withReplace(true));
+            Lab.up(options(LAB_NAME).withReplace(true));
 
             awaitAllReady(lab);
         }
     }
 
     @Test
-    void whatAKilledLabLeftGoesWithTheNextUp() throws Exception {
-        var before = traces();
-        var orphaned = boundLab(NAME + "-o");
-        until(() -> Lab.list(home).contains(NAME + "-o") && isUp(NAME + "-o"));
-        var halfBuilt = boundLab(NAME + "-h");
-        until(() -> NodeProcesses.namespaces().contains("belay-" + NAME + "-h-bravo"));
-        assertThat(Lab.list(home)).containsExactly(NAME + "-h", NAME + "-o");
+    void startupRemovesLabsWhoseOwnerWasKilled() throws Exception {
+        var initialKernelObjects = kernelObjects();
+        var runningLabOwner = startBoundLab(LAB_NAME + "-o");
+        awaitCondition(() -> Lab.list(home).contains(LAB_NAME + "-o") && isUp(LAB_NAME + "-o"));
+        var startingLabOwner = startBoundLab(LAB_NAME + "-h");
+        awaitCondition(() -> NodeProcesses.namespaces().contains("belay-" + LAB_NAME + "-h-bravo"));
+        assertThat(Lab.list(home)).containsExactly(LAB_NAME + "-h", LAB_NAME + "-o");
 
         // From here on whoever brings up a lab may remove them, tests that run beside this one,
         // too.
-        halfBuilt.destroyForcibly().waitFor();
-        orphaned.destroyForcibly().waitFor();
+        startingLabOwner.destroyForcibly().waitFor();
+        runningLabOwner.destroyForcibly().waitFor();
 
-        var lab = Lab.up(options(NAME + "-h"));
+        var lab = Lab.up(options(LAB_NAME + "-h"));
 
-        assertThat(Lab.list(home)).containsExactly(NAME + "-h");
+        assertThat(Lab.list(home)).containsExactly(LAB_NAME + "-h");
         awaitAllReady(lab);
-        assertThat(NodeProcesses.namespaces()).noneMatch(name -> name.contains(NAME + "-o-"));
+        assertThat(NodeProcesses.namespaces()).noneMatch(name -> name.contains(LAB_NAME + "-o-"));
 
         // What says that it is a lab is lost: the bridge still tells.
-        Files.delete(home.resolve(NAME + "-h/lab.json"));
-        Lab.up(options(NAME)).down();
+        Files.delete(home.resolve(LAB_NAME + "-h/lab.json"));
+        Lab.up(options(LAB_NAME)).down();
 
-        assertThat(traces()).isEqualTo(before);
-        until(() -> loops(home).isEmpty());
+        assertThat(kernelObjects()).isEqualTo(initialKernelObjects);
+        awaitCondition(() -> loopDeviceFilesUnder(home).isEmpty());
     }
 
     @Test
-    void aNodeThatCannotStartIsReportedWithItsLastWordsAndNothingIsLeft() {
-        var before = traces();
-        var hopeless = options(NAME).withProgram(List.of("sh", "-c", "echo no such thing; exit 3"));
+    void failedStartupIncludesNodeLogInErrorAndCleansUp() {
+        var initialKernelObjects = kernelObjects();
+        var failingOptions = options(LAB_NAME).withNodeCommand(List.of("sh", "-c", "echo no such thing; exit 3"));
 
-        assertThatThrownBy(() -> Lab.up(hopeless))
+        assertThatThrownBy(() -> Lab.up(failingOptions))
                 .isInstanceOf(LabException.class)
                 .hasMessageContaining("keeps exiting")
                 .hasMessageContaining("no such thing")
                 .hasMessageContaining("code 3");
 
-        assertThat(traces()).isEqualTo(before);
+        assertThat(kernelObjects()).isEqualTo(initialKernelObjects);
     }
 
     // --- helpers ---
 
-    private Process boundLab(String name) throws IOException {
-        var command = new ArrayList<>(java("dev.belay.lab.BoundLab"));
+    private Process startBoundLab(String name) throws IOException {
+        var command = new ArrayList<>(javaCommand("dev.belay.lab.BoundLab"));
         command.addAll(List.of(home.toString(), name));
-        command.addAll(standIn());
+        command.addAll(fakeNodeCommand());
         return new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(home.resolve(name + ".log").toFile())
@@ -138,15 +138,15 @@ class LabTest extends StandInLabs {
     }
 
     /** Namespaces and bridges of this test's labs, whatever else is on the machine. */
-    private static List<String> traces() {
-        var traces = new ArrayList<String>();
+    private static List<String> kernelObjects() {
+        var kernelObjects = new ArrayList<String>();
         NodeProcesses.namespaces().stream()
-                .filter(name -> name.startsWith("belay-" + NAME))
-                .forEach(traces::add);
-        LabNetwork.traces().stream()
-                .filter(trace -> trace.lab().startsWith(NAME))
-                .forEach(trace -> traces.add(trace.toString()));
-        return traces;
+                .filter(name -> name.startsWith("belay-" + LAB_NAME))
+                .forEach(kernelObjects::add);
+        LabNetwork.labBridges().stream()
+                .filter(bridge -> bridge.lab().startsWith(LAB_NAME))
+                .forEach(bridge -> kernelObjects.add(bridge.toString()));
+        return kernelObjects;
     }
 
     private static boolean isZombie(long pid) {

@@ -17,40 +17,40 @@ import org.junit.jupiter.api.Test;
 
 class SteadyClientTest {
     @Test
-    void aWaitThatGoesOnCounts() throws IOException {
-        var some = Duration.ofMillis(100);
+    void longestWaitIncludesPendingRequest() throws IOException {
+        var minWait = Duration.ofMillis(100);
         try (var server = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
                 var client =
                         new SteadyClient(
                                 new InetSocketAddress(
                                         server.getInetAddress(), server.getLocalPort()),
                                 Duration.ZERO);
-                var guest = server.accept()) {
+                var serverSideSocket = server.accept()) {
             await().atMost(Duration.ofSeconds(60))
-                    .until(() -> client.seen().longest().compareTo(some) > 0);
-            assertThat(client.seen().replies()).isZero();
+                    .until(() -> client.stats().longestWait().compareTo(minWait) > 0);
+            assertThat(client.stats().replies()).isZero();
 
-            Thread.ofVirtual().start(() -> echo(guest));
-            var seen = client.seenSoon();
+            Thread.ofVirtual().start(() -> echo(serverSideSocket));
+            var stats = client.awaitSettledStats();
 
-            assertThat(seen.isFlawless()).isTrue();
-            assertThat(seen.replies()).isPositive();
-            assertThat(seen.longest()).isGreaterThan(some);
+            assertThat(stats.isErrorFree()).isTrue();
+            assertThat(stats.replies()).isPositive();
+            assertThat(stats.longestWait()).isGreaterThan(minWait);
         }
     }
 
     /** Until it is closed. */
-    private static void echo(Socket guest) {
+    private static void echo(Socket serverSideSocket) {
         try (var in =
                 new BufferedReader(
-                        new InputStreamReader(guest.getInputStream(), StandardCharsets.US_ASCII))) {
-            var number = 0;
+                        new InputStreamReader(serverSideSocket.getInputStream(), StandardCharsets.US_ASCII))) {
+            var sequence = 0;
             for (var line = in.readLine(); line != null; line = in.readLine()) {
-                guest.getOutputStream()
-                        .write((++number + " " + line + "\n").getBytes(StandardCharsets.US_ASCII));
+                serverSideSocket.getOutputStream()
+                        .write((++sequence + " " + line + "\n").getBytes(StandardCharsets.US_ASCII));
             }
         } catch (IOException e) {
-            if (!guest.isClosed()) {
+            if (!serverSideSocket.isClosed()) {
                 throw new UncheckedIOException(e);
             }
         }

@@ -20,18 +20,18 @@ import java.util.stream.Stream;
 /** Lists what the registered types look like to Kryo, without naming a class. */
 public final class KryoNames implements KryoTypes.Registry {
     private final Map<Class<?>, String> labels = new HashMap<>();
-    private final Map<Class<?>, String> growth = new HashMap<>();
-    private final Map<Object, Integer> versions = new HashMap<>();
-    private final Map<String, Class<?>> manifests = new TreeMap<>();
-    private final Map<String, Class<?>> events = new TreeMap<>();
+    private final Map<Class<?>, String> extensibleCounts = new HashMap<>();
+    private final Map<Object, Integer> introducedIn = new HashMap<>();
+    private final Map<String, Class<?>> typesByManifest = new TreeMap<>();
+    private final Map<String, Class<?>> eventTypesByManifest = new TreeMap<>();
 
     public KryoNames() {
         new ModelTypes().register(this);
         new DecisionTypes().register(this);
         new MessageTypes().register(this);
-        labels.put(ReleasedVm.class, "legacy-vm");
+        labels.put(LegacyVm.class, "legacy-vm");
         // Records that are only read have no ID.
-        manifests.forEach(
+        typesByManifest.forEach(
                 (manifest, type) -> labels.putIfAbsent(type, manifest.split(" ", -1)[0]));
     }
 
@@ -40,111 +40,111 @@ public final class KryoNames implements KryoTypes.Registry {
         return labels;
     }
 
-    public Collection<Class<?>> events() {
-        return events.values();
+    public Collection<Class<?>> eventTypes() {
+        return eventTypesByManifest.values();
     }
 
     public List<String> lines() {
         var lines = new ArrayList<String>();
-        manifests.forEach((name, type) -> lines.add("manifest " + name + " " + label(type)));
+        typesByManifest.forEach((name, type) -> lines.add("manifest " + name + " " + label(type)));
         labels.forEach(
-                (type, label) -> lines.add("kryo " + label + version(type) + " " + layout(type)));
+                (type, label) -> lines.add("kryo " + label + sinceSuffix(type) + " " + describeLayout(type)));
         return lines;
     }
 
-    private String layout(Class<?> type) {
+    private String describeLayout(Class<?> type) {
         if (type.isEnum()) {
             return Stream.of(type.getEnumConstants())
-                    .map(constant -> ((Enum<?>) constant).name() + version(constant))
+                    .map(constant -> ((Enum<?>) constant).name() + sinceSuffix(constant))
                     .sorted()
                     .toList()
                     .toString();
         }
         var components = type.getRecordComponents();
-        var order =
-                growth.containsKey(type)
+        var positions =
+                extensibleCounts.containsKey(type)
                         ? IntStream.range(0, components.length)
                         : IntStream.of(RecordLayout.of(type).sortedPositions());
-        return growth.getOrDefault(type, "")
-                + order.mapToObj(k -> field(components[k], k)).toList();
+        return extensibleCounts.getOrDefault(type, "")
+                + positions.mapToObj(position -> describeComponent(components[position], position)).toList();
     }
 
-    private String field(RecordComponent component, int position) {
+    private String describeComponent(RecordComponent component, int position) {
         return WireNames.of(component) + "@" + position + " " + label(component.getGenericType());
     }
 
     private String label(Type type) {
         return switch (type) {
-            case ParameterizedType generic ->
-                    label(generic.getRawType())
-                            + Stream.of(generic.getActualTypeArguments())
+            case ParameterizedType parameterized ->
+                    label(parameterized.getRawType())
+                            + Stream.of(parameterized.getActualTypeArguments())
                                     .map(this::label)
                                     .collect(Collectors.joining(",", "<", ">"));
-            case Class<?> own when own.getName().startsWith("dev.belay.") ->
-                    labels.getOrDefault(own, "?");
-            case Class<?> other -> other.getSimpleName();
+            case Class<?> belayClass when belayClass.getName().startsWith("dev.belay.") ->
+                    labels.getOrDefault(belayClass, "?");
+            case Class<?> externalClass -> externalClass.getSimpleName();
             default -> "?";
         };
     }
 
-    private String version(Object key) {
-        return versions.containsKey(key) ? " since " + versions.get(key) : "";
+    private String sinceSuffix(Object typeOrConstant) {
+        return introducedIn.containsKey(typeOrConstant) ? " since " + introducedIn.get(typeOrConstant) : "";
     }
 
     @Override
     public void persisted(int id, String manifest, Class<?> type) {
-        part(id, type);
-        manifests.put(manifest + " stored", type);
+        nested(id, type);
+        typesByManifest.put(manifest + " stored", type);
         if (!manifest.contains(".state.")) {
-            events.put(manifest, type);
+            eventTypesByManifest.put(manifest, type);
         }
     }
 
     @Override
-    public void message(int id, String manifest, Class<?> type, OldPart<?>... parts) {
-        part(id, type);
-        manifests.put(manifest + " sent", type);
-        if (parts.length > 0) {
-            manifests.put(manifest + "/2 sent", type);
+    public void message(int id, String manifest, Class<?> type, LegacyFormat<?>... legacyFormats) {
+        nested(id, type);
+        typesByManifest.put(manifest + " sent", type);
+        if (legacyFormats.length > 0) {
+            typesByManifest.put(manifest + "/2 sent", type);
         }
     }
 
     @Override
-    public void part(int id, Class<?> type) {
+    public void nested(int id, Class<?> type) {
         labels.put(type, "#" + id);
     }
 
     @Override
-    public <R extends Record> void growing(int id, R defaults, int first, int... later) {
-        part(id, defaults.getClass());
-        growth.put(defaults.getClass(), "growing " + first + Arrays.toString(later) + " ");
+    public <R extends Record> void extensible(int id, R defaults, int initialCount, int... laterCounts) {
+        nested(id, defaults.getClass());
+        extensibleCounts.put(defaults.getClass(), "growing " + initialCount + Arrays.toString(laterCounts) + " ");
     }
 
     @Override
     public void since(int version, Object... additions) {
-        Stream.of(additions).forEach(addition -> versions.put(addition, version));
+        Stream.of(additions).forEach(addition -> introducedIn.put(addition, version));
     }
 
     @Override
     public void writtenAs(String manifest, Class<?> type) {
-        manifests.put(manifest + " stored", type);
+        typesByManifest.put(manifest + " stored", type);
     }
 
     @Override
     public <W> void sentAs(
             String manifest,
-            Class<W> form,
-            Function<Object, Optional<W>> write,
-            Function<W, ?> read) {
-        manifests.put(manifest + " sent", form);
+            Class<W> wireType,
+            Function<Object, Optional<W>> toWire,
+            Function<W, ?> fromWire) {
+        typesByManifest.put(manifest + " sent", wireType);
     }
 
     @Override
     public <O, N> void upcast(
             String manifest,
-            Class<O> old,
-            Function<? super O, ? extends N> convert,
-            OldPart<?>... parts) {
-        manifests.put(manifest + " upcast", old);
+            Class<O> legacyType,
+            Function<? super O, ? extends N> toCurrent,
+            LegacyFormat<?>... legacyFormats) {
+        typesByManifest.put(manifest + " upcast", legacyType);
     }
 }

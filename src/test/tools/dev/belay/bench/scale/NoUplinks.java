@@ -1,6 +1,6 @@
 package dev.belay.bench.scale;
 
-import dev.belay.decision.server.Detour;
+import dev.belay.decision.server.UplinkFailover;
 import dev.belay.decision.server.Uplink;
 import dev.belay.server.Uplinks;
 import java.util.List;
@@ -16,45 +16,45 @@ final class NoUplinks implements Uplinks {
     }
 
     @Override
-    public Uplink look(String bridge) {
+    public Uplink inspect(String bridge) {
         throw noBridge(bridge);
     }
 
     @Override
-    public void onNews(Runnable listener) {}
+    public void setChangeListener(Runnable listener) {}
 
     @Override
-    public CompletionStage<List<Detour>> left() {
+    public CompletionStage<List<UplinkFailover>> existingFailovers() {
         return CompletableFuture.completedFuture(List.of());
     }
 
     @Override
-    public CompletionStage<Void> prepare(Detour detour) {
-        return none(detour);
+    public CompletionStage<Void> prepare(UplinkFailover failover) {
+        return reject(failover);
     }
 
     @Override
-    public CompletionStage<Void> lead(Detour detour) {
-        return none(detour);
+    public CompletionStage<Void> rerouteGuests(UplinkFailover failover) {
+        return reject(failover);
     }
 
     @Override
-    public CompletionStage<Void> leadBack(String bridge) {
+    public CompletionStage<Void> restoreGuestRoute(String bridge) {
         return CompletableFuture.failedFuture(noBridge(bridge));
     }
 
     @Override
-    public CompletionStage<Void> lend(Detour detour) {
-        return none(detour);
+    public CompletionStage<Void> lend(UplinkFailover failover) {
+        return reject(failover);
     }
 
     @Override
-    public CompletionStage<Void> endLoan(Detour detour) {
-        return none(detour);
+    public CompletionStage<Void> endLoan(UplinkFailover failover) {
+        return reject(failover);
     }
 
-    private static CompletionStage<Void> none(Detour detour) {
-        return CompletableFuture.failedFuture(noBridge(detour.bridge()));
+    private static CompletionStage<Void> reject(UplinkFailover failover) {
+        return CompletableFuture.failedFuture(noBridge(failover.bridge()));
     }
 
     private static IllegalArgumentException noBridge(String bridge) {

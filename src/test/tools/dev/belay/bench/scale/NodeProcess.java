@@ -1,6 +1,6 @@
 package dev.belay.bench.scale;
 
-import dev.belay.bench.scale.SimulatedNode.Reading;
+import dev.belay.bench.scale.SimulatedNode.Statistic;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -23,10 +23,10 @@ import java.util.stream.Stream;
 
 /** A process of a {@link SimulatedNode}, and what it tells. */
 public final class NodeProcess {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /** The flags that {@code ./belay} gives a node, but for what only a build has. */
-    private static final List<String> JAVA =
+    private static final List<String> JVM_OPTIONS =
             List.of(
                     "-XX:+UseSerialGC",
                     "-XX:+UseCompactObjectHeaders",
@@ -41,8 +41,8 @@ public final class NodeProcess {
                     "-XX:+ExitOnOutOfMemoryError");
 
     private final Process process;
-    private final Map<Reading, BlockingQueue<String>> readings =
-            Stream.of(Reading.values())
+    private final Map<Statistic, BlockingQueue<String>> replyQueues =
+            Stream.of(Statistic.values())
                     .collect(
                             Collectors.toUnmodifiableMap(
                                     Function.identity(), _ -> new LinkedBlockingQueue<>()));
@@ -53,34 +53,34 @@ public final class NodeProcess {
     }
 
     static NodeProcess start(String name, Path config, Path log) {
-        var words = new ArrayList<String>();
-        words.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        words.addAll(JAVA);
-        words.add("-cp");
-        words.add(
+        var command = new ArrayList<String>();
+        command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+        command.addAll(JVM_OPTIONS);
+        command.add("-cp");
+        command.add(
                 System.getProperty(
                         "surefire.test.class.path", System.getProperty("java.class.path")));
-        words.add(SimulatedNode.class.getName());
-        words.add(config.toString());
+        command.add(SimulatedNode.class.getName());
+        command.add(config.toString());
         try {
-            var node = new NodeProcess(new ProcessBuilder(words).redirectErrorStream(true).start());
-            Thread.ofVirtual().name("listen-to-" + name).start(() -> node.listen(log));
+            var node = new NodeProcess(new ProcessBuilder(command).redirectErrorStream(true).start());
+            Thread.ofVirtual().name("listen-to-" + name).start(() -> node.readOutput(log));
             return node;
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private void listen(Path log) {
+    private void readOutput(Path log) {
         try (var lines = new BufferedReader(process.inputReader(StandardCharsets.UTF_8));
-                var copy =
+                var logWriter =
                         Files.newBufferedWriter(
                                 log, StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {
             for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-                if (!isReading(line)) {
-                    copy.write(line);
-                    copy.newLine();
-                    copy.flush();
+                if (!enqueueIfReply(line)) {
+                    logWriter.write(line);
+                    logWriter.newLine();
+                    logWriter.flush();
                 }
             }
         } catch (IOException e) {
@@ -88,46 +88,46 @@ public final class NodeProcess {
         }
     }
 
-    private boolean isReading(String line) {
-        for (var reading : readings.entrySet()) {
-            var name = reading.getKey().name() + " ";
-            if (line.startsWith(name)) {
-                return reading.getValue().add(line.substring(name.length()));
+    private boolean enqueueIfReply(String line) {
+        for (var entry : replyQueues.entrySet()) {
+            var prefix = entry.getKey().name() + " ";
+            if (line.startsWith(prefix)) {
+                return entry.getValue().add(line.substring(prefix.length()));
             }
         }
         return false;
     }
 
     /** The VMs about which this node decides now; none while it is about to start, or has ended. */
-    public Set<String> decided() {
+    public Set<String> coordinatedVms() {
         return process.isAlive()
-                ? Stream.of(read(Reading.DECIDED).split(" ", -1))
+                ? Stream.of(query(Statistic.DECIDED).split(" ", -1))
                         .filter(name -> !name.isEmpty())
                         .collect(Collectors.toSet())
                 : Set.of();
     }
 
     /** How many bytes of the heap are left after a collection. */
-    public long heap() {
-        return Long.parseLong(read(Reading.HEAP));
+    public long liveHeapBytes() {
+        return Long.parseLong(query(Statistic.HEAP));
     }
 
     /** How many bytes the process has allocated since it began. */
-    public long allocated() {
-        return Long.parseLong(read(Reading.ALLOCATED));
+    public long allocatedBytes() {
+        return Long.parseLong(query(Statistic.ALLOCATED));
     }
 
-    private String read(Reading reading) {
+    private String query(Statistic statistic) {
         try {
             process.getOutputStream()
-                    .write((reading.name() + "\n").getBytes(StandardCharsets.UTF_8));
+                    .write((statistic.name() + "\n").getBytes(StandardCharsets.UTF_8));
             process.getOutputStream().flush();
             var value =
-                    Objects.requireNonNull(readings.get(reading))
-                            .poll(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+                    Objects.requireNonNull(replyQueues.get(statistic))
+                            .poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
             if (value == null) {
                 throw new IllegalStateException(
-                        "Timed out waiting for the node to report %s".formatted(reading));
+                        "Timed out waiting for the node to report %s".formatted(statistic));
             }
             return value;
         } catch (IOException e) {
@@ -139,16 +139,16 @@ public final class NodeProcess {
     }
 
     /** How much processor time the process has used so far. */
-    Duration processorTime() {
+    Duration cpuTime() {
         return process.info().totalCpuDuration().orElseThrow();
     }
 
-    /** Runs {@code then} when the process ends by itself. */
-    void onFailure(Runnable then) {
+    /** Runs {@code action} when the process ends by itself. */
+    void onUnexpectedExit(Runnable action) {
         process.onExit()
                 .thenRun(() -> {
                     if (!killed) {
-                        then.run();
+                        action.run();
                     }
                 });
     }
@@ -157,7 +157,7 @@ public final class NodeProcess {
         killed = true;
         process.destroyForcibly();
         try {
-            process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+            process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -31,31 +31,31 @@ public final class SimulatedCluster implements AutoCloseable {
     public static final String WITNESS = "witness";
     public static final List<String> SERVERS = List.of("alpha", "beta");
 
-    private static final Duration PATIENCE = Duration.ofMinutes(10);
-    private static final Duration LOOK = Duration.ofMillis(50);
+    private static final Duration TIMEOUT = Duration.ofMinutes(10);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
     private static final int PORT = 7350;
     private static final ObjectMapper JSON = Mappers.PLAIN;
 
     private final HttpClient http = HttpClient.newHttpClient();
-    private final Path folder;
+    private final Path directory;
     private final Map<String, String> addresses = new LinkedHashMap<>();
     private final Map<String, NodeProcess> nodes = new ConcurrentSkipListMap<>();
     private final Map<String, Object> settings;
-    private final Map<String, String> absent = new LinkedHashMap<>();
+    private final Map<String, String> absentAddresses = new LinkedHashMap<>();
     private volatile boolean closed;
 
-    private SimulatedCluster(Path folder, Map<String, Object> settings, int absentServers) {
-        this.folder = folder;
+    private SimulatedCluster(Path directory, Map<String, Object> settings, int absentServerCount) {
+        this.directory = directory;
         this.settings = settings;
         // The addresses are taken from 127.0.0.0/8 by this process's number, so that two clusters
         // do not meet.
         long pid = ProcessHandle.current().pid();
-        var network = "127.%d.%d.".formatted(64 + pid / 250 % 128, 1 + pid % 250);
-        addresses.put("alpha", network + 1);
-        addresses.put("beta", network + 2);
-        addresses.put(WITNESS, network + 3);
-        for (int k = 1; k <= absentServers; k++) {
-            absent.put("absent" + k, network + (3 + k));
+        var subnetPrefix = "127.%d.%d.".formatted(64 + pid / 250 % 128, 1 + pid % 250);
+        addresses.put("alpha", subnetPrefix + 1);
+        addresses.put("beta", subnetPrefix + 2);
+        addresses.put(WITNESS, subnetPrefix + 3);
+        for (int k = 1; k <= absentServerCount; k++) {
+            absentAddresses.put("absent" + k, subnetPrefix + (3 + k));
         }
     }
 
@@ -69,11 +69,11 @@ public final class SimulatedCluster implements AutoCloseable {
     }
 
     /** Also configures servers that never start. Two cores can run only about ten nodes. */
-    public static SimulatedCluster start(Map<String, Object> settings, int absentServers) {
+    public static SimulatedCluster start(Map<String, Object> settings, int absentServerCount) {
         try {
             var cluster =
                     new SimulatedCluster(
-                            Files.createTempDirectory("belay-scale"), settings, absentServers);
+                            Files.createTempDirectory("belay-scale"), settings, absentServerCount);
             try {
                 cluster.addresses.keySet().forEach(cluster::start);
                 cluster.awaitReady();
@@ -88,10 +88,10 @@ public final class SimulatedCluster implements AutoCloseable {
     }
 
     public void start(String name) {
-        var node = NodeProcess.start(name, config(name), folder.resolve(name + ".log"));
+        var node = NodeProcess.start(name, writeConfig(name), directory.resolve(name + ".log"));
         nodes.put(name, node);
         // A supervisor would start it again, too.
-        node.onFailure(() -> {
+        node.onUnexpectedExit(() -> {
             if (!closed) {
                 start(name);
             }
@@ -124,43 +124,43 @@ public final class SimulatedCluster implements AutoCloseable {
     }
 
     /** The VMs about which some node decides. */
-    public Set<String> decided() {
-        var all = new HashSet<String>();
-        nodes.values().forEach(node -> all.addAll(node.decided()));
-        return all;
+    public Set<String> coordinatedVms() {
+        var vms = new HashSet<String>();
+        nodes.values().forEach(node -> vms.addAll(node.coordinatedVms()));
+        return vms;
     }
 
-    public List<String> names() {
+    public List<String> nodeNames() {
         return List.copyOf(addresses.keySet());
     }
 
     /** Reads a path of the API. Throws if that does not succeed. */
     public JsonNode get(String node, String path) {
-        return answer(request(node, path));
+        return sendForJson(request(node, path));
     }
 
     public JsonNode post(String node, String path, String body) {
-        return answer(
+        return sendForJson(
                 request(node, path)
                         .header("Content-Type", "application/json")
                         .POST(HttpRequest.BodyPublishers.ofString(body)));
     }
 
-    private JsonNode answer(HttpRequest.Builder request) {
+    private JsonNode sendForJson(HttpRequest.Builder request) {
         try {
-            var answer = send(request.build());
-            if (answer.statusCode() / 100 != 2) {
+            var response = send(request.build());
+            if (response.statusCode() / 100 != 2) {
                 throw new IllegalStateException(
-                        "Request to %s failed: %s".formatted(answer.uri(), answer.body()));
+                        "Request to %s failed: %s".formatted(response.uri(), response.body()));
             }
-            return JSON.readTree(answer.body());
+            return JSON.readTree(response.body());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
     private HttpRequest.Builder request(String node, String path) {
-        return HttpRequest.newBuilder(console(node).resolve("api/v1/" + path))
+        return HttpRequest.newBuilder(baseUri(node).resolve("api/v1/" + path))
                 .timeout(Duration.ofSeconds(60));
     }
 
@@ -173,34 +173,34 @@ public final class SimulatedCluster implements AutoCloseable {
         }
     }
 
-    static void await(String what, BooleanSupplier condition) {
-        long end = System.nanoTime() + PATIENCE.toNanos();
+    static void await(String description, BooleanSupplier condition) {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!condition.getAsBoolean()) {
-            if (System.nanoTime() - end > 0) {
+            if (System.nanoTime() - deadline > 0) {
                 throw new IllegalStateException(
-                        "Timed out after %s waiting for %s".formatted(PATIENCE, what));
+                        "Timed out after %s waiting for %s".formatted(TIMEOUT, description));
             }
-            pause();
+            sleepOnePollInterval();
         }
     }
 
-    static void pause() {
-        sleep(LOOK);
+    static void sleepOnePollInterval() {
+        sleep(POLL_INTERVAL);
     }
 
-    public static void sleep(Duration time) {
+    public static void sleep(Duration duration) {
         try {
-            Thread.sleep(time);
+            Thread.sleep(duration);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IllegalStateException(e);
         }
     }
 
-    private Path config(String self) {
-        var home = folder.resolve(self);
-        var all =
-                Stream.concat(addresses.entrySet().stream(), absent.entrySet().stream())
+    private Path writeConfig(String nodeName) {
+        var home = directory.resolve(nodeName);
+        var nodeList =
+                Stream.concat(addresses.entrySet().stream(), absentAddresses.entrySet().stream())
                         .map(node ->
                                 "{ name = %s, address = %s, role = %s, voter = %s }"
                                         .formatted(
@@ -222,11 +222,11 @@ public final class SimulatedCluster implements AutoCloseable {
                 %s
                 """
                         .formatted(
-                                self,
+                                nodeName,
                                 quoted(home.resolve("data").toString()),
                                 quoted(home.resolve("run").toString()),
-                                all,
-                                quoted(String.valueOf(addresses.get(self))),
+                                nodeList,
+                                quoted(String.valueOf(addresses.get(nodeName))),
                                 PORT,
                                 settings.entrySet().stream()
                                         .map(entry -> entry.getKey() + " = " + entry.getValue())
@@ -247,7 +247,7 @@ public final class SimulatedCluster implements AutoCloseable {
     public void close() {
         closed = true;
         nodes.values().forEach(NodeProcess::kill);
-        try (var files = Files.walk(folder)) {
+        try (var files = Files.walk(directory)) {
             for (var file : files.sorted(Comparator.reverseOrder()).toList()) {
                 Files.delete(file);
             }
@@ -256,7 +256,7 @@ public final class SimulatedCluster implements AutoCloseable {
         }
     }
 
-    public URI console(String node) {
+    public URI baseUri(String node) {
         return URI.create("http://%s:%d/".formatted(addresses.get(node), PORT));
     }
 }

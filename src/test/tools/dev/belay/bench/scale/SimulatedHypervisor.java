@@ -1,12 +1,12 @@
 package dev.belay.bench.scale;
 
-import dev.belay.backup.LocalBackups;
+import dev.belay.backup.LocalBackupStore;
 import dev.belay.cluster.QemuBuilds;
 import dev.belay.decision.DiskJob;
-import dev.belay.decision.Past;
-import dev.belay.decision.Qemu;
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.QemuInfo;
 import dev.belay.decision.backup.BackupJob;
-import dev.belay.decision.cluster.Transfer;
+import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
 import dev.belay.model.CdromSpec;
 import dev.belay.model.DiskSpec;
@@ -19,17 +19,17 @@ import dev.belay.model.VmSpec;
 import dev.belay.replica.BackupStore;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
-import dev.belay.replica.Fitness;
-import dev.belay.replica.GuestDoor;
-import dev.belay.replica.GuestLine;
+import dev.belay.replica.EligibilityReport;
+import dev.belay.replica.GuestEndpoint;
+import dev.belay.replica.GuestChannel;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore;
 import dev.belay.replica.LoadHistory;
-import dev.belay.replica.LockstepFigures;
+import dev.belay.replica.LockstepStatistics;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.ReplicaStatus;
 import dev.belay.replica.Replicas;
-import dev.belay.replica.ServerLook;
+import dev.belay.replica.ServerInspector;
 import dev.belay.replica.StopMode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -49,16 +49,16 @@ import java.util.function.Consumer;
  * node costs beside them can be seen. Each replica is a file, and so outlives the node's process as
  * a real one does.
  */
-final class SimulatedHypervisor implements Replicas, ServerLook {
-    private static final String DETAIL = "simulated: there is no guest";
+final class SimulatedHypervisor implements Replicas, ServerInspector {
+    private static final String STATUS_DETAIL = "simulated: there is no guest";
 
-    private final Path folder;
-    private final LoadHistory load = new LoadHistory();
-    private final BackupStore backups = new LocalBackups();
+    private final Path directory;
+    private final LoadHistory loadHistory = new LoadHistory();
+    private final BackupStore backups = new LocalBackupStore();
     private final Map<VmName, ReplicaStatus> replicas = new ConcurrentHashMap<>();
 
-    SimulatedHypervisor(Path folder) {
-        this.folder = folder;
+    SimulatedHypervisor(Path directory) {
+        this.directory = directory;
     }
 
     @Override
@@ -67,9 +67,9 @@ final class SimulatedHypervisor implements Replicas, ServerLook {
     }
 
     @Override
-    public Optional<Qemu> qemu() {
+    public Optional<QemuInfo> qemu() {
         return Optional.of(
-                new Qemu(
+                new QemuInfo(
                         "simulated",
                         "simulated",
                         "simulated",
@@ -78,12 +78,12 @@ final class SimulatedHypervisor implements Replicas, ServerLook {
     }
 
     @Override
-    public CompletionStage<Fitness> fit(VmSpec spec) {
-        return CompletableFuture.completedFuture(new Fitness(List.of(), List.of(), Map.of()));
+    public CompletionStage<EligibilityReport> eligibilityOf(VmSpec spec) {
+        return CompletableFuture.completedFuture(new EligibilityReport(List.of(), List.of(), Map.of()));
     }
 
     @Override
-    public CompletionStage<List<String>> recheck(VmSpec spec) {
+    public CompletionStage<List<String>> recheckEligibility(VmSpec spec) {
         return CompletableFuture.completedFuture(List.of());
     }
 
@@ -99,7 +99,7 @@ final class SimulatedHypervisor implements Replicas, ServerLook {
     }
 
     @Override
-    public CompletionStage<Optional<ConsoleLog>> console(VmName vm) {
+    public CompletionStage<Optional<ConsoleLog>> consoleLog(VmName vm) {
         return CompletableFuture.completedFuture(Optional.empty());
     }
 
@@ -110,23 +110,23 @@ final class SimulatedHypervisor implements Replicas, ServerLook {
 
     @Override
     public ImageStore images() {
-        return new NoImages();
+        return new EmptyImageStore();
     }
 
     @Override
-    public CompletionStage<GuestLine> open(VmName vm, GuestDoor door) {
+    public CompletionStage<GuestChannel> open(VmName vm, GuestEndpoint endpoint) {
         return CompletableFuture.failedFuture(
-                new HypervisorException("A simulated VM has no " + door.word(), false));
+                new HypervisorException("A simulated VM has no " + endpoint.displayName(), false));
     }
 
     @Override
-    public CompletionStage<GuestLine> backUp(BackupJob job) {
+    public CompletionStage<GuestChannel> backUp(BackupJob job) {
         return CompletableFuture.failedFuture(
                 new HypervisorException("A simulated VM has no disks", false));
     }
 
     @Override
-    public List<LockstepFigures> lockstep() {
+    public List<LockstepStatistics> lockstepStatistics() {
         return List.of();
     }
 
@@ -136,158 +136,158 @@ final class SimulatedHypervisor implements Replicas, ServerLook {
     }
 
     @Override
-    public Map<VmName, Transfer> transfers() {
+    public Map<VmName, TransferProgress> transfers() {
         return Map.of();
     }
 
     @Override
-    public List<Concern> concerns(ServerName self) {
+    public List<Concern> concerns(ServerName server) {
         return List.of();
     }
 
     @Override
-    public Map<VmName, Duration> copies() {
+    public Map<VmName, Duration> remainingSyncTimes() {
         return Map.of();
     }
 
     @Override
-    public CompletionStage<ReplicaStatus> start(RunRight right, VmSpec spec, Past past) {
-        var status = new ReplicaStatus(right, true, DETAIL);
-        keep(right);
-        replicas.put(right.vm(), status);
+    public CompletionStage<ReplicaStatus> start(RunRight runRight, VmSpec spec, DiskHistory diskHistory) {
+        var status = new ReplicaStatus(runRight, true, STATUS_DETAIL);
+        writeReplicaFile(runRight);
+        replicas.put(runRight.vm(), status);
         return CompletableFuture.completedFuture(status);
     }
 
     @Override
-    public CompletionStage<Optional<String>> stop(VmName vm, Epoch upTo, StopMode mode) {
+    public CompletionStage<Optional<String>> stop(VmName vm, Epoch maxEpoch, StopMode mode) {
         replicas.computeIfPresent(
                 vm,
                 (_, status) -> {
-                    if (status.right().epoch().isAfter(upTo)) {
+                    if (status.runRight().epoch().isAfter(maxEpoch)) {
                         return status;
                     }
-                    forget(vm);
+                    deleteReplicaFile(vm);
                     return null;
                 });
         return CompletableFuture.completedFuture(Optional.empty());
     }
 
     @Override
-    public CompletionStage<List<ReplicaStatus>> adopt() {
+    public CompletionStage<List<ReplicaStatus>> reattach() {
         try {
-            Files.createDirectories(folder);
-            try (var files = Files.list(folder)) {
-                files.map(SimulatedHypervisor::read)
-                        .forEach(right ->
-                                replicas.put(right.vm(), new ReplicaStatus(right, true, DETAIL)));
+            Files.createDirectories(directory);
+            try (var files = Files.list(directory)) {
+                files.map(SimulatedHypervisor::readReplicaFile)
+                        .forEach(runRight ->
+                                replicas.put(runRight.vm(), new ReplicaStatus(runRight, true, STATUS_DETAIL)));
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        return CompletableFuture.completedFuture(running());
+        return CompletableFuture.completedFuture(runningReplicas());
     }
 
     @Override
-    public CompletionStage<Void> clean() {
-        replicas.keySet().forEach(this::forget);
+    public CompletionStage<Void> killAll() {
+        replicas.keySet().forEach(this::deleteReplicaFile);
         replicas.clear();
         return CompletableFuture.completedFuture(null);
     }
 
     @Override
-    public CompletionStage<Void> setDisksAside() {
+    public CompletionStage<Void> moveDisksAside() {
         return CompletableFuture.completedFuture(null);
     }
 
     @Override
-    public CompletionStage<Void> distrustDisks() {
+    public CompletionStage<Void> invalidateDisks() {
         return CompletableFuture.completedFuture(null);
     }
 
     @Override
-    public CompletionStage<Void> keepCopies() {
+    public CompletionStage<Void> preserveDiskCopies() {
         return CompletableFuture.completedFuture(null);
     }
 
     @Override
-    public List<ReplicaStatus> running() {
+    public List<ReplicaStatus> runningReplicas() {
         return List.copyOf(replicas.values());
     }
 
     @Override
-    public Optional<String> trouble(RunRight replica) {
+    public Optional<String> guestProblem(RunRight replica) {
         return Optional.empty();
     }
 
     /** A simulated guest reads nothing. */
     @Override
-    public void putIn(RunRight replica, List<CdromSpec> drives) {}
+    public void insertIsos(RunRight replica, List<CdromSpec> drives) {}
 
     /** Nothing runs here that could outlive its lease. */
     @Override
-    public void extend(Incarnation incarnation, long deadline) {}
+    public void extendDeadline(Incarnation incarnation, long deadline) {}
 
     /** A simulated server never stands still. */
     @Override
-    public void holdStill() {}
+    public void pauseAll() {}
 
     /** Nothing ever happens to the replicas. */
     @Override
-    public void observe(Consumer<ReplicaEvent> observer) {}
+    public void setListener(Consumer<ReplicaEvent> listener) {}
 
-    private void keep(RunRight right) {
+    private void writeReplicaFile(RunRight runRight) {
         try {
             Files.writeString(
-                    folder.resolve(right.vm().value()),
+                    directory.resolve(runRight.vm().value()),
                     "%d %s %d"
                             .formatted(
-                                    right.epoch().value(),
-                                    right.server(),
-                                    right.incarnation().value()));
+                                    runRight.epoch().value(),
+                                    runRight.server(),
+                                    runRight.incarnation().value()));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private void forget(VmName vm) {
+    private void deleteReplicaFile(VmName vm) {
         try {
-            Files.deleteIfExists(folder.resolve(vm.value()));
+            Files.deleteIfExists(directory.resolve(vm.value()));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private static RunRight read(Path file) {
+    private static RunRight readReplicaFile(Path file) {
         try {
-            var words = Files.readString(file).split(" ", -1);
+            var fields = Files.readString(file).split(" ", -1);
             return new RunRight(
                     new VmName(file.getFileName().toString()),
-                    new Epoch(Long.parseLong(words[0])),
-                    new ServerName(words[1]),
-                    new Incarnation(Long.parseLong(words[2])));
+                    new Epoch(Long.parseLong(fields[0])),
+                    new ServerName(fields[1]),
+                    new Incarnation(Long.parseLong(fields[2])));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
     @Override
-    public CompletionStage<GuestLine> verify(RunRight replica, boolean repair) {
+    public CompletionStage<GuestChannel> verify(RunRight replica, boolean repair) {
         return CompletableFuture.failedFuture(
                 new HypervisorException("A simulated VM has no disks", false));
     }
 
     @Override
-    public CompletionStage<Void> grow(RunRight replica, List<DiskSpec> disks) {
+    public CompletionStage<Void> growDisks(RunRight replica, List<DiskSpec> disks) {
         return CompletableFuture.allOf();
     }
 
     @Override
-    public boolean isRunning(DiskJob job) {
+    public boolean isJobRunning(DiskJob job) {
         return false;
     }
 
     @Override
-    public void cancelCopy(RunRight right) {}
+    public void cancelCopy(RunRight runRight) {}
 
     @Override
     public BackupStore backups() {
@@ -298,8 +298,8 @@ final class SimulatedHypervisor implements Replicas, ServerLook {
     public void sampleLoad() {}
 
     @Override
-    public LoadHistory load() {
-        return load;
+    public LoadHistory loadHistory() {
+        return loadHistory;
     }
 
     @Override
@@ -308,7 +308,7 @@ final class SimulatedHypervisor implements Replicas, ServerLook {
     }
 
     @Override
-    public boolean isSaving(VmName vm) {
+    public boolean hasRunningDiskJob(VmName vm) {
         return false;
     }
 }

@@ -16,12 +16,12 @@ import java.util.stream.Collectors;
 
 /**
  * A process with a node whose hypervisor is simulated, and all else is real. It answers each line
- * on its standard input, which names one of its {@link Reading}s, and ends when there is no more
+ * on its standard input, which names one of its {@link Statistic}s, and ends when there is no more
  * input.
  */
 public final class SimulatedNode {
     /** What a node can say of itself. */
-    enum Reading {
+    enum Statistic {
         /** What is left of its heap after a collection, in bytes. */
         HEAP,
         /**
@@ -41,23 +41,23 @@ public final class SimulatedNode {
      * @param arguments the node's configuration
      */
     public static void main(String[] arguments) throws Exception {
-        Thread.ofPlatform().daemon().name("questions").start(SimulatedNode::answer);
+        Thread.ofPlatform().daemon().name("questions").start(SimulatedNode::serveQueries);
         NODE.complete(
                 RunningNode.start(
                         NodeSettings.load(Path.of(arguments[0])),
                         settings -> {
-                            var simulated =
+                            var hypervisor =
                                     new SimulatedHypervisor(
                                             settings.dataDir().resolve("simulated"));
                             return new Machine(
-                                    new Hypervisor(simulated, new NoPairs(), simulated),
+                                    new Hypervisor(hypervisor, new UnsupportedReplication(), hypervisor),
                                     NoUplinks::new);
                         }));
-        NODE.join().awaitEnd();
+        NODE.join().awaitTermination();
     }
 
-    private static String take(Reading reading) {
-        return switch (reading) {
+    private static String measure(Statistic statistic) {
+        return switch (statistic) {
             case HEAP -> {
                 System.gc();
                 yield "" + ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
@@ -68,18 +68,18 @@ public final class SimulatedNode {
                                     .getTotalThreadAllocatedBytes();
             case DECIDED ->
                     NODE.isDone()
-                            ? NODE.join().decided().stream()
+                            ? NODE.join().coordinatedVms().stream()
                                     .map(VmName::value)
                                     .collect(Collectors.joining(" "))
                             : "";
         };
     }
 
-    private static void answer() {
-        try (var questions =
+    private static void serveQueries() {
+        try (var input =
                 new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
-            for (var line = questions.readLine(); line != null; line = questions.readLine()) {
-                System.out.println(line + " " + take(Reading.valueOf(line)));
+            for (var line = input.readLine(); line != null; line = input.readLine()) {
+                System.out.println(line + " " + measure(Statistic.valueOf(line)));
             }
         } catch (java.io.IOException e) {
             // The process that started this one has ended.

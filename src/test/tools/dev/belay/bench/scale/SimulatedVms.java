@@ -10,11 +10,11 @@ import java.util.stream.IntStream;
 
 /** VMs of a cluster without guests; their names say so. */
 public final class SimulatedVms {
-    private static final int AT_ONCE = 4;
-    private static final int MOST_TRIES = 10;
+    private static final int PARALLELISM = 4;
+    private static final int MAX_ATTEMPTS = 10;
 
     private final SimulatedCluster cluster;
-    private int created;
+    private int createdCount;
 
     public SimulatedVms(SimulatedCluster cluster) {
         this.cluster = cluster;
@@ -22,14 +22,14 @@ public final class SimulatedVms {
 
     /** Creates more VMs. Returns when they are stored, and run if they shall. */
     public void create(int count, boolean start) {
-        try (var threads = Executors.newFixedThreadPool(AT_ONCE)) {
-            var done =
-                    threads.invokeAll(
-                            IntStream.range(created, created + count)
+        try (var executor = Executors.newFixedThreadPool(PARALLELISM)) {
+            var results =
+                    executor.invokeAll(
+                            IntStream.range(createdCount, createdCount + count)
                                     .<Callable<Object>>mapToObj(i -> () -> createOne(i, start))
                                     .toList());
-            for (var one : done) {
-                one.get();
+            for (var result : results) {
+                result.get();
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -37,13 +37,13 @@ public final class SimulatedVms {
         } catch (ExecutionException e) {
             throw new IllegalStateException(e.getCause());
         }
-        created += count;
+        createdCount += count;
         if (start) {
-            int all = running().size();
+            int initiallyRunning = runningVmNames().size();
             SimulatedCluster.await(
-                    "all VMs to start; initially running: " + all,
+                    "all VMs to start; initially running: " + initiallyRunning,
                     () ->
-                            names(state -> !state.equals("Running") && !state.equals("Stopped"))
+                            namesInState(state -> !state.equals("Running") && !state.equals("Stopped"))
                                     .isEmpty());
         }
     }
@@ -55,37 +55,37 @@ public final class SimulatedVms {
                 {"name": "simulated-%d", "memoryMiB": 16, "kernel": "/simulated", "initrd": "/simulated"}
                 """
                         .formatted(number);
-        for (int tries = 1; ; tries++) {
+        for (int attempt = 1; ; attempt++) {
             try {
-                var nodes = cluster.names();
+                var nodes = cluster.nodeNames();
                 return cluster.post(
-                        nodes.get((number + tries) % nodes.size()),
+                        nodes.get((number + attempt) % nodes.size()),
                         "vms?ifMissing=true&start=" + start,
                         spec);
             } catch (RuntimeException e) {
-                if (tries == MOST_TRIES) {
+                if (attempt == MAX_ATTEMPTS) {
                     throw e;
                 }
-                SimulatedCluster.pause();
+                SimulatedCluster.sleepOnePollInterval();
             }
         }
     }
 
-    public Set<String> running() {
-        return names("Running"::equals);
+    public Set<String> runningVmNames() {
+        return namesInState("Running"::equals);
     }
 
-    private Set<String> names(Predicate<String> state) {
+    private Set<String> namesInState(Predicate<String> stateFilter) {
         var names = new HashSet<String>();
         for (var vm : cluster.get(SimulatedCluster.SERVERS.getFirst(), "vms")) {
-            if (state.test(vm.path("state").asText())) {
+            if (stateFilter.test(vm.path("state").asText())) {
                 names.add(vm.path("name").asText());
             }
         }
         return names;
     }
 
-    Set<String> on(String server) {
+    Set<String> vmNamesOn(String server) {
         var names = new HashSet<String>();
         for (var vm : cluster.get(SimulatedCluster.SERVERS.getFirst(), "vms")) {
             if (vm.path("primary").asText().equals(server)) {

@@ -1,5 +1,6 @@
 package dev.belay.decision.access;
 
+import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -8,11 +9,11 @@ import java.util.stream.Stream;
 /**
  * Who may ask the cluster for something.
  *
- * @param changes how many events made it: of two copies the one with more is newer
+ * @param version how many events made it: of two copies the one with more is newer
  * @param tokens for programs, which have no password
  */
-public record Accounts(long changes, List<User> users, List<Token> tokens) {
-    public static final Accounts NEW = new Accounts(0, List.of(), List.of());
+public record Accounts(@WireName("changes") long version, List<User> users, List<Token> tokens) {
+    public static final Accounts EMPTY = new Accounts(0, List.of(), List.of());
 
     public Accounts {
         users = List.copyOf(users);
@@ -20,9 +21,9 @@ public record Accounts(long changes, List<User> users, List<Token> tokens) {
     }
 
     /** A word that lets somebody in until its end; the name tells it from others. */
-    public record Pass(String name, Secret secret, Instant end) {
+    public record Credential(String name, SecretHash secret, @WireName("end") Instant expiresAt) {
         boolean isValid(Instant now) {
-            return end.isAfter(now);
+            return expiresAt.isAfter(now);
         }
     }
 
@@ -35,38 +36,38 @@ public record Accounts(long changes, List<User> users, List<Token> tokens) {
      */
     public record User(
             String name,
-            Allowance may,
-            Optional<Secret> password,
-            Optional<Pass> invitation,
-            List<Pass> logins) {
+            @WireName("may") Permissions permissions,
+            Optional<SecretHash> password,
+            Optional<Credential> invitation,
+            List<Credential> logins) {
         public User {
             logins = List.copyOf(logins);
         }
 
-        User with(Secret chosen) {
-            return new User(name, may, Optional.of(chosen), Optional.empty(), logins);
+        User with(SecretHash newPassword) {
+            return new User(name, permissions, Optional.of(newPassword), Optional.empty(), logins);
         }
 
-        User with(List<Pass> others) {
-            return new User(name, may, password, invitation, others);
+        User with(List<Credential> newLogins) {
+            return new User(name, permissions, password, invitation, newLogins);
         }
     }
 
     /** A program. */
-    public record Token(Pass pass, Allowance may) {}
+    public record Token(@WireName("pass") Credential credential, @WireName("may") Permissions permissions) {}
 
     /**
      * Who has shown a word.
      *
-     * @param with which login it was, or that it was a token
+     * @param authMethod which login it was, or that it was a token
      */
-    public record Bearer(String name, Allowance may, String with, Instant end) {}
+    public record Identity(String name, Permissions permissions, String authMethod, Instant expiresAt) {}
 
     /**
      * Until the first account, nobody is asked who they are. It stays so when the last one goes.
      */
-    public boolean areUsed() {
-        return changes > 0;
+    public boolean requiresAuthentication() {
+        return version > 0;
     }
 
     public Optional<User> user(String name) {
@@ -74,45 +75,45 @@ public record Accounts(long changes, List<User> users, List<Token> tokens) {
     }
 
     public Optional<Token> token(String name) {
-        return tokens.stream().filter(token -> token.pass().name().equals(name)).findFirst();
+        return tokens.stream().filter(token -> token.credential().name().equals(name)).findFirst();
     }
 
     /** The user who may choose a password with this word. */
-    public Optional<User> invited(Secret word, Instant now) {
+    public Optional<User> findInvitedUser(SecretHash secret, Instant now) {
         return users.stream()
                 .filter(user ->
                         user.invitation()
-                                .filter(pass -> pass.secret().equals(word) && pass.isValid(now))
+                                .filter(credential -> credential.secret().equals(secret) && credential.isValid(now))
                                 .isPresent())
                 .findFirst();
     }
 
     /** Finds who has this word; empty: nobody, or not any more. */
-    public Optional<Bearer> bearer(Secret word, Instant now) {
+    public Optional<Identity> authenticate(SecretHash secret, Instant now) {
         return Stream.concat(
                         tokens.stream()
-                                .filter(token -> token.pass().secret().equals(word))
+                                .filter(token -> token.credential().secret().equals(secret))
                                 .map(token ->
-                                        bearer(
-                                                token.pass(),
-                                                token.pass().name(),
-                                                token.may(),
+                                        toIdentity(
+                                                token.credential(),
+                                                token.credential().name(),
+                                                token.permissions(),
                                                 "token")),
                         users.stream()
                                 .flatMap(user ->
                                         user.logins().stream()
-                                                .filter(login -> login.secret().equals(word))
+                                                .filter(login -> login.secret().equals(secret))
                                                 .map(login ->
-                                                        bearer(
+                                                        toIdentity(
                                                                 login,
                                                                 user.name(),
-                                                                user.may(),
+                                                                user.permissions(),
                                                                 "login " + login.name()))))
-                .filter(found -> found.end().isAfter(now))
+                .filter(identity -> identity.expiresAt().isAfter(now))
                 .findFirst();
     }
 
-    private static Bearer bearer(Pass pass, String name, Allowance may, String with) {
-        return new Bearer(name, may, with, pass.end());
+    private static Identity toIdentity(Credential credential, String name, Permissions permissions, String authMethod) {
+        return new Identity(name, permissions, authMethod, credential.expiresAt());
     }
 }

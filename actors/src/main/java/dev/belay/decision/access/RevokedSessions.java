@@ -27,18 +27,18 @@ public record RevokedSessions(List<TokenSession> sessions) {
         sessions = List.copyOf(sessions);
     }
 
-    public boolean covers(TokenSession session) {
+    public boolean isRevoked(TokenSession session) {
         return sessions.contains(session)
                 || (sessions.size() >= CAPACITY
-                        && !session.end().isAfter(sessions.getLast().end()));
+                        && !session.expiresAt().isAfter(sessions.getLast().expiresAt()));
     }
 
-    public RevokedSessions with(List<TokenSession> more) {
+    public RevokedSessions with(List<TokenSession> additions) {
         return new RevokedSessions(
-                Stream.concat(sessions.stream(), more.stream())
+                Stream.concat(sessions.stream(), additions.stream())
                         .distinct()
                         .sorted(
-                                Comparator.comparing(TokenSession::end)
+                                Comparator.comparing(TokenSession::expiresAt)
                                         .reversed()
                                         .thenComparing(TokenSession::id))
                         .limit(CAPACITY)
@@ -46,7 +46,7 @@ public record RevokedSessions(List<TokenSession> sessions) {
     }
 
     public Decision<SessionRevoked, Void> decide(Instant at, RevokeSession input) {
-        return covers(input.session())
+        return isRevoked(input.session())
                 ? new Decision.Ignored<>("already revoked")
                 : new Decision.Accepted<>(
                         List.of(new SessionRevoked(at, input.session())), List.of());

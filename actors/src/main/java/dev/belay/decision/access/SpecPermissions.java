@@ -22,43 +22,43 @@ public final class SpecPermissions {
     /**
      * One of a server's things in a VM.
      *
-     * @param how the guest has it. What is a disk's content to one format names other files in
+     * @param usage the guest has it. What is a disk's content to one format names other files in
      *     another, and the guest may have written that
      */
-    private record HostResource(String how, String name) {}
+    private record HostResource(String usage, String name) {}
 
     /** Why a specification is refused, and the files or bridges in question. */
-    public record Denial(String why, List<String> names) {}
+    public record Denial(String reason, List<String> names) {}
 
     /**
-     * @param now what the VM has already; empty: it is new
-     * @param theirs all VMs for which their role holds
+     * @param currentSpec what the VM has already; empty: it is new
+     * @param permittedVms all VMs for which their role holds
      */
-    public static Optional<Denial> denial(
-            Allowance may, VmSpec wish, Optional<VmSpec> now, Collection<VmSpec> theirs) {
-        if (may.isForAllVms()) {
+    public static Optional<Denial> check(
+            Permissions permissions, VmSpec requestedSpec, Optional<VmSpec> currentSpec, Collection<VmSpec> permittedVms) {
+        if (permissions.isForAllVms()) {
             return Optional.empty();
         }
-        var known = theirs.stream().flatMap(vm -> bridges(vm).stream()).collect(Collectors.toSet());
-        return denial(
-                        without(files(wish), now.map(SpecPermissions::files).orElse(Set.of())),
+        var permittedBridges = permittedVms.stream().flatMap(vm -> bridges(vm).stream()).collect(Collectors.toSet());
+        return denyIfAny(
+                        difference(files(requestedSpec), currentSpec.map(SpecPermissions::files).orElse(Set.of())),
                         "Files on the servers may belong to other users, so you need the operator role for all VMs to attach or change")
                 .or(() ->
-                        denial(
-                                without(bridges(wish), known),
+                        denyIfAny(
+                                difference(bridges(requestedSpec), permittedBridges),
                                 "You need the operator role for all VMs to connect to a bridge or VLAN that none of your VMs uses"));
     }
 
-    private static Optional<Denial> denial(Set<HostResource> more, String why) {
-        return more.isEmpty()
+    private static Optional<Denial> denyIfAny(Set<HostResource> resources, String reason) {
+        return resources.isEmpty()
                 ? Optional.empty()
-                : Optional.of(new Denial(why, more.stream().map(HostResource::name).toList()));
+                : Optional.of(new Denial(reason, resources.stream().map(HostResource::name).toList()));
     }
 
-    private static Set<HostResource> without(Set<HostResource> wished, Set<HostResource> has) {
-        var more = new HashSet<>(wished);
-        more.removeAll(has);
-        return more;
+    private static Set<HostResource> difference(Set<HostResource> requested, Set<HostResource> permitted) {
+        var result = new HashSet<>(requested);
+        result.removeAll(permitted);
+        return result;
     }
 
     private static Set<HostResource> files(VmSpec spec) {
@@ -66,7 +66,7 @@ public final class SpecPermissions {
                         spec.disks().stream()
                                 .flatMap(disk ->
                                         disk.path().stream()
-                                                .filter(path -> !ClusterImage.isNamed(path))
+                                                .filter(path -> !ClusterImage.isClusterImage(path))
                                                 .map(path ->
                                                         new HostResource(
                                                                 "%s %s %s"
@@ -77,7 +77,7 @@ public final class SpecPermissions {
                                                                 path))),
                         spec.cdroms().stream()
                                 .flatMap(drive -> drive.image().stream())
-                                .filter(image -> !ClusterImage.isNamed(image))
+                                .filter(image -> !ClusterImage.isClusterImage(image))
                                 .map(image -> new HostResource("medium", image)),
                         spec.boot().stream().flatMap(SpecPermissions::files))
                 .flatMap(files -> files)

@@ -1,5 +1,6 @@
 package dev.belay.decision.alert;
 
+import dev.belay.model.WireName;
 import dev.belay.decision.status.Concern;
 import java.time.Instant;
 
@@ -7,11 +8,11 @@ import java.time.Instant;
  * A message about a problem.
  *
  * @param concern the problem; when it is over, as it was last reported
- * @param begun tells this occurrence from others of the same problem. All messages about it have
+ * @param startedAt tells this occurrence from others of the same problem. All messages about it have
  *     the same, nearly always also those of another node
  */
-public record Alert(Occasion occasion, Concern concern, Instant begun) {
-    public enum Occasion {
+public record Alert(@WireName("occasion") Transition transition, Concern concern, @WireName("begun") Instant startedAt) {
+    public enum Transition {
         OPENED,
         WORSENED,
         RESOLVED,
@@ -19,12 +20,12 @@ public record Alert(Occasion occasion, Concern concern, Instant begun) {
         CLOSED
     }
 
-    public boolean over() {
-        return occasion == Occasion.RESOLVED || occasion == Occasion.CLOSED;
+    public boolean hasEnded() {
+        return transition == Transition.RESOLVED || transition == Transition.CLOSED;
     }
 
     public String title() {
-        return switch (occasion) {
+        return switch (transition) {
             case OPENED, WORSENED -> concern.title();
             case RESOLVED -> "Resolved: " + concern.title();
             case CLOSED -> "Closed: " + concern.title();

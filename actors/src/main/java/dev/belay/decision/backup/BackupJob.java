@@ -1,6 +1,7 @@
 package dev.belay.decision.backup;
 
-import dev.belay.decision.Past;
+import dev.belay.model.WireName;
+import dev.belay.decision.DiskHistory;
 import dev.belay.model.BackupContext;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
@@ -14,7 +15,7 @@ import java.util.Optional;
  * @param history empty during an update from 0.2.0, whose nodes cannot send it; nothing is removed
  *     then
  */
-public record BackupJob(BackupOrder order, Disks disks, Optional<BackupContext> history) {
+public record BackupJob(@WireName("order") BackupParameters parameters, Disks disks, Optional<BackupContext> history) {
     /** The copy of the VM's disks to read. */
     public sealed interface Disks {
         VmName vm();
@@ -36,7 +37,7 @@ public record BackupJob(BackupOrder order, Disks disks, Optional<BackupContext> 
     }
 
     /** Disks of a stopped VM. */
-    public record Offline(ServerName server, VmSpec spec, Past past) implements Disks {
+    public record Offline(ServerName server, VmSpec spec, @WireName("past") DiskHistory diskHistory) implements Disks {
         @Override
         public VmName vm() {
             return spec.name();

@@ -1,5 +1,6 @@
 package dev.belay.decision.backup;
 
+import dev.belay.model.WireName;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
@@ -15,26 +16,26 @@ import java.util.stream.Stream;
  * Keeps restores and removals of the same backup apart (safety.md 33). A lock expires unless it is
  * renewed, so a holder that crashed blocks nothing for long.
  */
-public record BackupLocks(List<BackupLocked> held) {
+public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
     public static final BackupLocks NONE = new BackupLocks(List.of());
     public static final Duration LIFETIME = Duration.ofMinutes(15);
-    public static final Duration RENEWAL = LIFETIME.dividedBy(3);
+    public static final Duration RENEWAL_INTERVAL = LIFETIME.dividedBy(3);
 
     /** The cluster version that introduced locks. */
-    public static final int SINCE = 4;
+    public static final int MIN_CLUSTER_VERSION = 4;
 
     /** The state has to fit into one message. */
     private static final int MAX_LOCKS = 200;
 
     public BackupLocks {
-        held = List.copyOf(held);
+        locks = List.copyOf(locks);
     }
 
     /** A request from the holder of a lock. */
     public sealed interface Input {}
 
     /** Takes or renews a lock. One that is not for removal is a pin. */
-    public record LockBackup(String id, String folder, boolean forRemoval) implements Input {}
+    public record LockBackup(String id, @WireName("folder") String directory, boolean forRemoval) implements Input {}
 
     public record UnlockBackup(String id) implements Input {}
 
@@ -43,28 +44,28 @@ public record BackupLocks(List<BackupLocked> held) {
         String id();
     }
 
-    public record BackupLocked(Instant at, String id, String folder, boolean forRemoval)
+    public record BackupLocked(Instant at, String id, @WireName("folder") String directory, boolean forRemoval)
             implements Event {}
 
     public record BackupUnlocked(Instant at, String id) implements Event {}
 
     public Decision<Event, Void> decide(Instant at, Input input) {
         return switch (input) {
-            case LockBackup(var id, var folder, var forRemoval)
+            case LockBackup(var id, var directory, var forRemoval)
                     when !forRemoval
-                            && valid(at).noneMatch(lock -> lock.id().equals(id))
-                            && isBeingRemoved(folder, at) ->
+                            && unexpiredLocks(at).noneMatch(lock -> lock.id().equals(id))
+                            && isBeingRemoved(directory, at) ->
                     new Rejected<>(
-                            Reason.CONFLICT, "The backup %s is being removed".formatted(folder));
-            case LockBackup(var id, _, _) when !has(id) && valid(at).count() >= MAX_LOCKS ->
+                            Reason.CONFLICT, "The backup %s is being removed".formatted(directory));
+            case LockBackup(var id, _, _) when !contains(id) && unexpiredLocks(at).count() >= MAX_LOCKS ->
                     new Rejected<>(
                             Reason.CONFLICT,
                             "%d backups are already being restored".formatted(MAX_LOCKS));
-            case LockBackup(var id, var folder, var forRemoval) ->
+            case LockBackup(var id, var directory, var forRemoval) ->
                     new Accepted<>(
-                            List.of(new BackupLocked(at, id, folder, forRemoval)), List.of());
+                            List.of(new BackupLocked(at, id, directory, forRemoval)), List.of());
             case UnlockBackup(var id) ->
-                    has(id)
+                    contains(id)
                             ? new Accepted<>(List.of(new BackupUnlocked(at, id)), List.of())
                             : new Ignored<>("not locked");
         };
@@ -73,29 +74,29 @@ public record BackupLocks(List<BackupLocked> held) {
     public BackupLocks apply(Event event) {
         return new BackupLocks(
                 Stream.concat(
-                                valid(event.at()).filter(lock -> !lock.id().equals(event.id())),
+                                unexpiredLocks(event.at()).filter(lock -> !lock.id().equals(event.id())),
                                 event instanceof BackupLocked lock
                                         ? Stream.of(lock)
                                         : Stream.<BackupLocked>empty())
                         .toList());
     }
 
-    public boolean has(String id) {
-        return held.stream().anyMatch(lock -> lock.id().equals(id));
+    public boolean contains(String id) {
+        return locks.stream().anyMatch(lock -> lock.id().equals(id));
     }
 
     /** Returns the directories that were pinned at the time of the latest event. */
-    public List<String> pinned() {
-        return held.stream().filter(lock -> !lock.forRemoval()).map(BackupLocked::folder).toList();
+    public List<String> pinnedDirectories() {
+        return locks.stream().filter(lock -> !lock.forRemoval()).map(BackupLocked::directory).toList();
     }
 
-    private Stream<BackupLocked> valid(Instant now) {
-        return held.stream().filter(lock -> now.isBefore(lock.at().plus(LIFETIME)));
+    private Stream<BackupLocked> unexpiredLocks(Instant now) {
+        return locks.stream().filter(lock -> now.isBefore(lock.at().plus(LIFETIME)));
     }
 
     /** Compares only the names, because several paths may lead to one target. */
-    private boolean isBeingRemoved(String folder, Instant now) {
-        var name = "/" + folder.substring(folder.lastIndexOf('/') + 1);
-        return valid(now).anyMatch(lock -> lock.forRemoval() && lock.folder().endsWith(name));
+    private boolean isBeingRemoved(String directory, Instant now) {
+        var suffix = "/" + directory.substring(directory.lastIndexOf('/') + 1);
+        return unexpiredLocks(now).anyMatch(lock -> lock.forRemoval() && lock.directory().endsWith(suffix));
     }
 }

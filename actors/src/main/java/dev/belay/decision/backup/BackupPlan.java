@@ -1,5 +1,6 @@
 package dev.belay.decision.backup;
 
+import dev.belay.model.WireName;
 import dev.belay.model.VmName;
 import java.time.DateTimeException;
 import java.time.Duration;
@@ -13,29 +14,29 @@ import java.util.Optional;
  * once, so that a wrong folder shows while somebody looks. One that could not be made at its time
  * stays due until it is made.
  *
- * @param since when somebody wished so
- * @param saved the newest backup that is whole
- * @param failed the last try, if it failed
+ * @param createdAt when somebody wished so
+ * @param lastSuccess the newest backup that is whole
+ * @param lastFailure the last try, if it failed
  * @param failures how many tries in a row have failed
  */
 public record BackupPlan(
         VmName vm,
-        Daily daily,
-        Instant since,
-        Optional<BackupTry> saved,
-        Optional<BackupTry> failed,
+        @WireName("daily") DailySchedule schedule,
+        @WireName("since") Instant createdAt,
+        @WireName("saved") Optional<BackupAttempt> lastSuccess,
+        @WireName("failed") Optional<BackupAttempt> lastFailure,
         int failures) {
 
     /** A backup may wait for others, and take hours itself. After this time it counts as missed. */
     public static final Duration MISSED_AFTER = Duration.ofHours(12);
 
     /** The wait doubles with each failure, for each try may fill the target to its end. */
-    private static final Duration FIRST_WAIT = Duration.ofMinutes(5);
+    private static final Duration INITIAL_BACKOFF = Duration.ofMinutes(5);
 
-    private static final int MOST_DOUBLINGS = 8;
+    private static final int MAX_BACKOFF_DOUBLINGS = 8;
 
     /** What is noted so far ahead was noted by a wrong clock, and must hold no backup up. */
-    private static final Duration WRONG_CLOCK = Duration.ofDays(1);
+    private static final Duration MAX_CLOCK_SKEW = Duration.ofDays(1);
 
     /**
      * Where backups go, and when.
@@ -43,9 +44,9 @@ public record BackupPlan(
      * @param keep how many stay in the folder; 0: all
      * @param zone where it is that time, like Europe/Berlin
      */
-    public record Daily(String folder, int keep, int hour, int minute, String zone) {
+    public record DailySchedule(@WireName("folder") String directory, int keep, int hour, int minute, String zone) {
         /** Whether there is such a time in such a place. */
-        boolean exists() {
+        boolean hasValidTime() {
             try {
                 var _ = LocalTime.of(hour, minute);
                 var _ = ZoneId.of(zone);
@@ -56,13 +57,13 @@ public record BackupPlan(
         }
 
         /** When it is this time next. */
-        private Instant after(Instant then) {
-            var place = ZoneId.of(zone);
-            var day = then.atZone(place).toLocalDate();
-            var at = day.atTime(hour, minute).atZone(place).toInstant();
-            return at.isAfter(then)
-                    ? at
-                    : day.plusDays(1).atTime(hour, minute).atZone(place).toInstant();
+        private Instant nextRunAfter(Instant time) {
+            var zoneId = ZoneId.of(zone);
+            var day = time.atZone(zoneId).toLocalDate();
+            var sameDayRun = day.atTime(hour, minute).atZone(zoneId).toInstant();
+            return sameDayRun.isAfter(time)
+                    ? sameDayRun
+                    : day.plusDays(1).atTime(hour, minute).atZone(zoneId).toInstant();
         }
     }
 
@@ -70,61 +71,61 @@ public record BackupPlan(
      * What came of one try. Its times are by the clock of the node that made it, which also says
      * when the next is due: by another clock that might be at once, again and again.
      *
-     * @param folder has the whole backup; empty: there is none
-     * @param remark why there is none; or which server made it, and what it lacks
+     * @param directory has the whole backup; empty: there is none
+     * @param detail why there is none; or which server made it, and what it lacks
      */
-    public record BackupTry(Instant began, Instant ended, Optional<String> folder, String remark) {
-        private boolean isBelievable(Instant now) {
-            return ended.isBefore(now.plus(WRONG_CLOCK));
+    public record BackupAttempt(@WireName("began") Instant startedAt, @WireName("ended") Instant endedAt, @WireName("folder") Optional<String> directory, @WireName("remark") String detail) {
+        private boolean hasPlausibleTime(Instant now) {
+            return endedAt.isBefore(now.plus(MAX_CLOCK_SKEW));
         }
     }
 
-    public static BackupPlan of(VmName vm, Daily daily, Instant since) {
-        return new BackupPlan(vm, daily, since, Optional.empty(), Optional.empty(), 0);
+    public static BackupPlan of(VmName vm, DailySchedule schedule, Instant createdAt) {
+        return new BackupPlan(vm, schedule, createdAt, Optional.empty(), Optional.empty(), 0);
     }
 
-    BackupPlan after(BackupTry tried) {
-        return tried.folder().isPresent()
-                ? new BackupPlan(vm, daily, since, Optional.of(tried), Optional.empty(), 0)
-                : new BackupPlan(vm, daily, since, saved, Optional.of(tried), failures + 1);
+    BackupPlan withAttempt(BackupAttempt attempt) {
+        return attempt.directory().isPresent()
+                ? new BackupPlan(vm, schedule, createdAt, Optional.of(attempt), Optional.empty(), 0)
+                : new BackupPlan(vm, schedule, createdAt, lastSuccess, Optional.of(attempt), failures + 1);
     }
 
     /** Whether somebody wished the other plan at the same time, whatever came of it since. */
-    public boolean isSameWish(BackupPlan other) {
-        return vm.equals(other.vm) && since.equals(other.since);
+    public boolean isSameSchedule(BackupPlan other) {
+        return vm.equals(other.vm) && createdAt.equals(other.createdAt);
     }
 
     /** Whether this was the last try. */
-    public boolean knows(BackupTry tried) {
-        return failed.or(() -> saved).filter(tried::equals).isPresent();
+    public boolean isLatestAttempt(BackupAttempt attempt) {
+        return lastFailure.or(() -> lastSuccess).filter(attempt::equals).isPresent();
     }
 
     /** From when on the next backup is wanted; that may be long ago. */
-    public Instant due(Instant now) {
-        return saved.filter(last -> last.isBelievable(now))
-                .map(last -> daily.after(last.began()))
-                .orElse(since.isAfter(now) ? now : since);
+    public Instant dueAt(Instant now) {
+        return lastSuccess.filter(attempt -> attempt.hasPlausibleTime(now))
+                .map(attempt -> schedule.nextRunAfter(attempt.startedAt()))
+                .orElse(createdAt.isAfter(now) ? now : createdAt);
     }
 
     /** When Belay tries next, if the VM runs then. */
-    public Instant next(Instant now) {
-        return failed.filter(last -> last.isBelievable(now))
-                .map(this::again)
-                .orElseGet(() -> due(now));
+    public Instant nextAttemptAt(Instant now) {
+        return lastFailure.filter(attempt -> attempt.hasPlausibleTime(now))
+                .map(this::retryAt)
+                .orElseGet(() -> dueAt(now));
     }
 
-    private Instant again(BackupTry last) {
-        var soon =
-                last.ended()
+    private Instant retryAt(BackupAttempt attempt) {
+        var backoffEnd =
+                attempt.endedAt()
                         .plus(
-                                FIRST_WAIT.multipliedBy(
-                                        1L << Math.min(failures - 1, MOST_DOUBLINGS)));
-        var usual = daily.after(last.ended());
-        return soon.isBefore(usual) ? soon : usual;
+                                INITIAL_BACKOFF.multipliedBy(
+                                        1L << Math.min(failures - 1, MAX_BACKOFF_DOUBLINGS)));
+        var nextScheduledRun = schedule.nextRunAfter(attempt.endedAt());
+        return backoffEnd.isBefore(nextScheduledRun) ? backoffEnd : nextScheduledRun;
     }
 
     /** Whether the last try failed, or a backup is missed for whatever reason. */
-    public boolean needsSomebody(Instant now) {
-        return failed.isPresent() || now.isAfter(due(now).plus(MISSED_AFTER));
+    public boolean needsAttention(Instant now) {
+        return lastFailure.isPresent() || now.isAfter(dueAt(now).plus(MISSED_AFTER));
     }
 }

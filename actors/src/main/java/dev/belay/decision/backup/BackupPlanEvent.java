@@ -1,7 +1,8 @@
 package dev.belay.decision.backup;
 
-import dev.belay.decision.backup.BackupPlan.BackupTry;
-import dev.belay.decision.backup.BackupPlan.Daily;
+import dev.belay.model.WireName;
+import dev.belay.decision.backup.BackupPlan.BackupAttempt;
+import dev.belay.decision.backup.BackupPlan.DailySchedule;
 import dev.belay.model.JournalEvent;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
@@ -13,13 +14,13 @@ public sealed interface BackupPlanEvent extends JournalEvent {
     /**
      * Somebody wants backups of a VM.
      *
-     * @param daily empty: no longer
+     * @param schedule empty: no longer
      */
-    record BackupsPlanned(Instant at, VmName vm, Optional<Daily> daily)
+    record BackupsPlanned(Instant at, VmName vm, @WireName("daily") Optional<DailySchedule> schedule)
             implements BackupPlanEvent {}
 
     /** A planned backup is whole, or has failed. */
-    record BackupTried(Instant at, VmName vm, BackupTry tried) implements BackupPlanEvent {}
+    record BackupTried(Instant at, VmName vm, @WireName("tried") BackupAttempt attempt) implements BackupPlanEvent {}
 
     /** A backup is complete, whether scheduled or manual. */
     record BackupStored(Instant at, VmName vm, StoredBackup backup) implements BackupPlanEvent {}
@@ -38,6 +39,6 @@ public sealed interface BackupPlanEvent extends JournalEvent {
             implements SnapshotEvent {}
 
     /** A backup or snapshot was removed other than by retention. One never saved has no folder. */
-    record BackupRemoved(Instant at, VmName vm, String vmId, String name, String folder)
+    record BackupRemoved(Instant at, VmName vm, String vmId, String name, @WireName("folder") String directory)
             implements BackupPlanEvent {}
 }

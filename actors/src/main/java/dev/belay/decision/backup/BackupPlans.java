@@ -1,5 +1,6 @@
 package dev.belay.decision.backup;
 
+import dev.belay.model.WireName;
 import dev.belay.model.VmName;
 import java.time.Instant;
 import java.util.Comparator;
@@ -12,28 +13,28 @@ import java.util.stream.Stream;
  * All backups that Belay makes by itself. A plan belongs to a name, as mirrored disks do: it holds
  * for a VM that is deleted and restored, too.
  *
- * @param all in the order of their VMs' names
+ * @param plans in the order of their VMs' names
  */
-public record BackupPlans(List<BackupPlan> all) {
-    public static final BackupPlans NEW = new BackupPlans(List.of());
+public record BackupPlans(@WireName("all") List<BackupPlan> plans) {
+    public static final BackupPlans EMPTY = new BackupPlans(List.of());
 
     public BackupPlans {
-        all = List.copyOf(all);
+        plans = List.copyOf(plans);
     }
 
-    public Optional<BackupPlan> of(VmName vm) {
-        return all.stream().filter(plan -> plan.vm().equals(vm)).findFirst();
+    public Optional<BackupPlan> find(VmName vm) {
+        return plans.stream().filter(plan -> plan.vm().equals(vm)).findFirst();
     }
 
     /**
      * The plan whose backup has waited longest; empty: none is to be made now.
      *
-     * @param canBeSaved whether a VM has a complete copy of its disks
+     * @param canBackUp whether a VM has a complete copy of its disks
      */
-    public Optional<BackupPlan> turn(Instant now, Predicate<VmName> canBeSaved) {
-        return all.stream()
-                .filter(plan -> !plan.next(now).isAfter(now) && canBeSaved.test(plan.vm()))
-                .min(Comparator.comparing(plan -> plan.next(now)));
+    public Optional<BackupPlan> nextDue(Instant now, Predicate<VmName> canBackUp) {
+        return plans.stream()
+                .filter(plan -> !plan.nextAttemptAt(now).isAfter(now) && canBackUp.test(plan.vm()))
+                .min(Comparator.comparing(plan -> plan.nextAttemptAt(now)));
     }
 
     /**
@@ -41,8 +42,8 @@ public record BackupPlans(List<BackupPlan> all) {
      */
     BackupPlans with(VmName vm, Optional<BackupPlan> plan) {
         return new BackupPlans(
-                Stream.concat(all.stream().filter(other -> !other.vm().equals(vm)), plan.stream())
-                        .sorted(Comparator.comparing(one -> one.vm().value()))
+                Stream.concat(plans.stream().filter(other -> !other.vm().equals(vm)), plan.stream())
+                        .sorted(Comparator.comparing(entry -> entry.vm().value()))
                         .toList());
     }
 }

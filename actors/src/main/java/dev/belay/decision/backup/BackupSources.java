@@ -11,38 +11,38 @@ public final class BackupSources {
     private BackupSources() {}
 
     /** Returns the directories that may be backups, among those with the VM's source images. */
-    public static List<String> of(VmSpec spec) {
-        return mirrored(spec)
+    public static List<String> candidateDirectories(VmSpec spec) {
+        return mirroredDisks(spec)
                 .filter(disk ->
                         isNamedAfterDisk(disk)
-                                || image(disk).matches(".*-\\d{8}-\\d{6}(-\\d+)?/[^/]+"))
-                .map(disk -> image(disk).substring(0, image(disk).lastIndexOf('/')))
+                                || imagePath(disk).matches(".*-\\d{8}-\\d{6}(-\\d+)?/[^/]+"))
+                .map(disk -> imagePath(disk).substring(0, imagePath(disk).lastIndexOf('/')))
                 .distinct()
                 .toList();
     }
 
     /** Returns the backup that all mirrored disks come from. Attaching one disk is no restore. */
     public static Optional<String> restoredFrom(VmSpec spec) {
-        var folders = of(spec);
-        return folders.size() == 1 && mirrored(spec).allMatch(BackupSources::isNamedAfterDisk)
-                ? Optional.of(folders.getFirst())
+        var directories = candidateDirectories(spec);
+        return directories.size() == 1 && mirroredDisks(spec).allMatch(BackupSources::isNamedAfterDisk)
+                ? Optional.of(directories.getFirst())
                 : Optional.empty();
     }
 
     /** Returns the names of the disks that a backup of this VM contains. */
     public static List<String> diskNames(VmSpec spec) {
-        return mirrored(spec).map(DiskSpec::name).toList();
+        return mirroredDisks(spec).map(DiskSpec::name).toList();
     }
 
-    private static Stream<DiskSpec> mirrored(VmSpec spec) {
-        return spec.mirroredDisks().stream().map(spec.disks()::get);
+    private static Stream<DiskSpec> mirroredDisks(VmSpec spec) {
+        return spec.mirroredDiskIndexes().stream().map(spec.disks()::get);
     }
 
     private static boolean isNamedAfterDisk(DiskSpec disk) {
-        return image(disk).endsWith("/" + disk.name() + ".qcow2");
+        return imagePath(disk).endsWith("/" + disk.name() + ".qcow2");
     }
 
-    private static String image(DiskSpec disk) {
+    private static String imagePath(DiskSpec disk) {
         return disk.path().orElse("");
     }
 }

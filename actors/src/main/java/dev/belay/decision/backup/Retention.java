@@ -16,16 +16,16 @@ public final class Retention {
      * Returns the backups to remove so that {@code keep} are left, counting the new one. Duplicates
      * go first, or the schedule of a stopped VM would replace its history with copies of one state.
      *
-     * @param older the complete backups before the new one
+     * @param olderBackups the complete backups before the new one
      * @param isDuplicate whether a backup has the same content as the new one
      */
-    public static <B> List<B> expired(
-            List<B> older, int keep, Predicate<B> isDuplicate, ToLongFunction<B> sequence) {
-        return older.stream()
+    public static <B> List<B> selectForRemoval(
+            List<B> olderBackups, int keep, Predicate<B> isDuplicate, ToLongFunction<B> sequence) {
+        return olderBackups.stream()
                 .sorted(
-                        Comparator.comparing((B old) -> !isDuplicate.test(old))
+                        Comparator.comparing((B backup) -> !isDuplicate.test(backup))
                                 .thenComparingLong(sequence))
-                .limit(Math.clamp(older.size() + 1L - keep, 0, MAX_REMOVED))
+                .limit(Math.clamp(olderBackups.size() + 1L - keep, 0, MAX_REMOVED))
                 .toList();
     }
 }

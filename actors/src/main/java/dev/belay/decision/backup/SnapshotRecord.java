@@ -1,5 +1,6 @@
 package dev.belay.decision.backup;
 
+import dev.belay.model.WireName;
 import dev.belay.model.ServerName;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -10,7 +11,7 @@ import java.util.List;
  *
  * @param id identifies one attempt to take it
  * @param node the server that stored it; until then, the node that runs its task
- * @param folder empty unless it is saved
+ * @param directory empty unless it is saved
  * @param error empty unless it failed
  */
 public record SnapshotRecord(
@@ -19,24 +20,24 @@ public record SnapshotRecord(
         String name,
         Instant created,
         ServerName node,
-        String folder,
+        @WireName("folder") String directory,
         String error) {
     /** The cluster version that introduced these records. */
-    public static final int SINCE = 4;
+    public static final int MIN_CLUSTER_VERSION = 4;
 
     private static final int MAX_ERROR_LENGTH = 400;
     private static final int MAX_FAILURES = 20;
 
     public boolean pending() {
-        return folder.isEmpty() && error.isEmpty();
+        return directory.isEmpty() && error.isEmpty();
     }
 
     public boolean failed() {
         return !error.isEmpty();
     }
 
-    public SnapshotRecord savedIn(ServerName server, String directory) {
-        return new SnapshotRecord(id, vmId, name, created, server, directory, "");
+    public SnapshotRecord savedIn(ServerName server, String savedDirectory) {
+        return new SnapshotRecord(id, vmId, name, created, server, savedDirectory, "");
     }
 
     public SnapshotRecord failedWith(String cause) {
@@ -51,23 +52,23 @@ public record SnapshotRecord(
      */
     public List<SnapshotRecord> appliedTo(List<SnapshotRecord> records) {
         boolean isNameTaken =
-                records.stream().anyMatch(old -> old.name.equals(name) && !old.failed());
-        boolean wasPending = records.stream().anyMatch(old -> old.id.equals(id) && old.pending());
+                records.stream().anyMatch(existing -> existing.name.equals(name) && !existing.failed());
+        boolean wasPending = records.stream().anyMatch(existing -> existing.id.equals(id) && existing.pending());
         if ((pending() && isNameTaken) || (failed() && !wasPending)) {
             return records;
         }
-        var next = new ArrayList<>(records);
-        next.removeIf(old -> old.id.equals(id) || old.isReplacedBy(name, folder));
-        next.add(this);
-        var failures = next.stream().filter(SnapshotRecord::failed).toList();
+        var updated = new ArrayList<>(records);
+        updated.removeIf(existing -> existing.id.equals(id) || existing.isReplacedBy(name, directory));
+        updated.add(this);
+        var failures = updated.stream().filter(SnapshotRecord::failed).toList();
         if (failures.size() > MAX_FAILURES) {
-            next.remove(failures.getFirst());
+            updated.remove(failures.getFirst());
         }
-        return List.copyOf(next);
+        return List.copyOf(updated);
     }
 
     /** Whether news about the snapshot with this name and directory makes this record obsolete. */
-    public boolean isReplacedBy(String snapshot, String directory) {
-        return name.equals(snapshot) && (failed() || folder.equals(directory));
+    public boolean isReplacedBy(String otherName, String otherDirectory) {
+        return name.equals(otherName) && (failed() || directory.equals(otherDirectory));
     }
 }

@@ -1,5 +1,6 @@
 package dev.belay.decision.cluster;
 
+import dev.belay.model.WireName;
 import dev.belay.model.LeaseTerms;
 import java.time.Duration;
 
@@ -9,9 +10,9 @@ public sealed interface ClusterInput {
     sealed interface Request extends ClusterInput {}
 
     /**
-     * Disarm automatic moves for {@code length}; while they are stopped: for so long from now on.
+     * Disarm automatic moves for {@code duration}; while they are stopped: for so long from now on.
      */
-    record Disarm(Duration length, String by, String reason) implements Request {}
+    record Disarm(@WireName("length") Duration duration, @WireName("by") String requestedBy, String reason) implements Request {}
 
     /** Move VMs again. */
     record Arm() implements Request {}
@@ -19,10 +20,10 @@ public sealed interface ClusterInput {
     /**
      * A server asks to be admitted with these. The first ones are the cluster's.
      *
-     * @param change an operator wants them to be the cluster's from now on
+     * @param replaceExisting an operator wants them to be the cluster's from now on
      */
-    record OfferTerms(LeaseTerms terms, boolean change) implements ClusterInput {}
+    @WireName("OfferTerms") record ProposeLeaseTerms(LeaseTerms terms, boolean replaceExisting) implements ClusterInput {}
 
     /** The time of the disarming of this number is over, on the waiter's own clock. */
-    record TimeOver(long number) implements ClusterInput {}
+    @WireName("TimeOver") record DisarmExpired(long periodNumber) implements ClusterInput {}
 }

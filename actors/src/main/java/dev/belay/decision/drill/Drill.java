@@ -1,14 +1,15 @@
 package dev.belay.decision.drill;
 
-import dev.belay.decision.Proof;
+import dev.belay.model.WireName;
+import dev.belay.decision.FencingProof;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.status.Fate;
-import dev.belay.decision.status.Fate.Outcome;
+import dev.belay.decision.status.VmForecast;
+import dev.belay.decision.status.VmForecast.Outcome;
 import dev.belay.decision.status.Forecast;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.ObservedNode;
-import dev.belay.decision.status.Phrase;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.status.Phrases;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.RunRight;
@@ -28,11 +29,11 @@ import java.util.stream.Stream;
  * decided as ever, and stands here beside the forecast.
  *
  * @param startedAt wall time, for people
- * @param isMissed whether the others have noticed that it is away
- * @param trials of the VMs that the forecast names
+ * @param wasIsolationDetected whether the others have noticed that it is away
+ * @param vmResults of the VMs that the forecast names
  */
 public record Drill(
-        ServerName server, Instant startedAt, Stage stage, boolean isMissed, List<Trial> trials) {
+        ServerName server, Instant startedAt, Stage stage, boolean wasIsolationDetected, List<VmResult> vmResults) {
     /** How far a drill is. */
     public enum Stage {
         /** The server is cut off, unless it could not be. */
@@ -52,41 +53,41 @@ public record Drill(
     /**
      * One VM in it.
      *
-     * @param ran under which right it ran when the drill began
-     * @param second that of its second copy
-     * @param failovers how many it had been through
-     * @param measured what became of it; empty: nothing yet, or nobody wants it to run any more
+     * @param initialRunRight under which right it ran when the drill began
+     * @param initialSecondary that of its second copy
+     * @param initialFailoverCount how many it had been through
+     * @param measurement what became of it; empty: nothing yet, or nobody wants it to run any more
      */
-    public record Trial(
-            Fate forecast,
-            Optional<RunRight> ran,
-            Optional<RunRight> second,
-            int failovers,
-            Optional<Measured> measured) {
-        private static Trial of(Fate forecast, Present vm) {
-            return new Trial(
+    public record VmResult(
+            VmForecast forecast,
+            Optional<RunRight> initialRunRight,
+            Optional<RunRight> initialSecondary,
+            int initialFailoverCount,
+            Optional<Measurement> measurement) {
+        private static VmResult of(VmForecast forecast, Present vm) {
+            return new VmResult(
                     forecast,
-                    Rights.right(vm),
-                    Rights.secondary(vm),
+                    RunRights.current(vm),
+                    RunRights.secondary(vm),
                     vm.vm().failoverCount(),
                     Optional.empty());
         }
 
-        private Trial with(Measured found) {
-            return new Trial(forecast, ran, second, failovers, Optional.of(found));
+        private VmResult with(Measurement actual) {
+            return new VmResult(forecast, initialRunRight, initialSecondary, initialFailoverCount, Optional.of(actual));
         }
 
-        private boolean isOtherwise() {
-            return measured.filter(found -> found.outcome() != forecast.outcome()).isPresent();
+        private boolean deviatesFromForecast() {
+            return measurement.filter(actual -> actual.outcome() != forecast.outcome()).isPresent();
         }
 
         /** Whether the VM goes on without the server, as far as it has to. */
-        private boolean isDecided(Present vm, ServerName lost) {
-            boolean runs =
+        private boolean runsWithout(Present vm, ServerName isolatedServer) {
+            boolean isRunning =
                     switch (vm) {
                         case VmState.Running _,
                                 VmState.Pairing _,
-                                VmState.Copying _,
+                                VmState.Syncing _,
                                 VmState.Lockstep _ ->
                                 vm.vm().failover().isEmpty();
                         case VmState.Stopped _,
@@ -99,29 +100,29 @@ public record Drill(
                                 VmState.BackingOff _ ->
                                 false;
                     };
-            return runs
-                    && Stream.concat(Rights.right(vm).stream(), Rights.secondary(vm).stream())
+            return isRunning
+                    && Stream.concat(RunRights.current(vm).stream(), RunRights.secondary(vm).stream())
                             .map(RunRight::server)
-                            .noneMatch(lost::equals);
+                            .noneMatch(isolatedServer::equals);
         }
 
-        private Measured measure(Present vm) {
-            var right = Rights.right(vm).filter(_ -> !Rights.isNotKnownToRun(vm));
-            return new Measured(
-                    right.map(this::outcome).orElse(Outcome.STAYS_DOWN),
-                    right.map(RunRight::server),
+        private Measurement measure(Present vm) {
+            var runRight = RunRights.current(vm).filter(_ -> !RunRights.isDownOrFailingOver(vm));
+            return new Measurement(
+                    runRight.map(this::outcome).orElse(Outcome.STAYS_DOWN),
+                    runRight.map(RunRight::server),
                     vm.vm().reports().stream()
-                            .filter(report -> report.number() > failovers)
-                            .flatMap(report -> report.length().stream())
+                            .filter(report -> report.number() > initialFailoverCount)
+                            .flatMap(report -> report.duration().stream())
                             .findFirst()
                             .map(Duration::toMillis));
         }
 
         /** A VM that has booted has a right that nobody had before. */
-        private Outcome outcome(RunRight now) {
-            return ran.filter(now::equals).isPresent()
+        private Outcome outcome(RunRight currentRunRight) {
+            return initialRunRight.filter(currentRunRight::equals).isPresent()
                     ? Outcome.RUNS_ON
-                    : second.filter(now::equals).isPresent() ? Outcome.TAKEN_OVER : Outcome.BOOTS;
+                    : initialSecondary.filter(currentRunRight::equals).isPresent() ? Outcome.TAKEN_OVER : Outcome.BOOTS;
         }
     }
 
@@ -129,54 +130,54 @@ public record Drill(
      * What became of a VM.
      *
      * @param server the one that runs it; empty: none
-     * @param afterMs from the first sign of the failure to the VM running again; empty: its guest
+     * @param recoveryMs from the first sign of the failure to the VM running again; empty: its guest
      *     noticed nothing that was reported
      */
-    public record Measured(Outcome outcome, Optional<ServerName> server, Optional<Long> afterMs) {}
+    public record Measurement(Outcome outcome, Optional<ServerName> server, @WireName("afterMs") Optional<Long> recoveryMs) {}
 
     public Drill {
-        trials = List.copyOf(trials);
+        vmResults = List.copyOf(vmResults);
     }
 
     /** Why a server cannot be cut off now; a sentence. Empty: nothing would stay down. */
-    public static Optional<String> refusal(
-            ObservedNode node, ObservedCluster seen, Forecast forecast) {
-        if (!seen.isCurrent()) {
+    public static Optional<String> refusalReason(
+            ObservedNode node, ObservedCluster cluster, Forecast forecast) {
+        if (!cluster.isCurrent()) {
             return Optional.of("The node that received this request may have lost quorum");
         }
-        if (node.standing() != ObservedNode.Standing.UP) {
+        if (node.status() != ObservedNode.Status.UP) {
             return Optional.of(
                     "A drill requires a server that is up. %s".formatted(node.explanation()));
         }
-        if (seen.view().disarming().isPresent()) {
+        if (cluster.view().disarmPeriod().isPresent()) {
             // VMs would lose their second copies, and get no new ones.
             return Optional.of(
                     "Cannot run a drill while %s"
-                            .formatted(seen.view().disarming().get().inWords()));
+                            .formatted(cluster.view().disarmPeriod().get().describe()));
         }
-        var lost =
-                seen.nodes().stream()
-                        .filter(other -> other.standing().isLost())
+        var offlineNodes =
+                cluster.nodes().stream()
+                        .filter(other -> other.status().isLost())
                         .map(other -> other.name().value())
                         .collect(Collectors.joining(" and "));
-        if (!lost.isEmpty()) {
+        if (!offlineNodes.isEmpty()) {
             return Optional.of(
                     "Cannot run a drill with %s offline: a drill tests one failure at a time"
-                            .formatted(lost));
+                            .formatted(offlineNodes));
         }
-        return seen.view()
+        return cluster.view()
                 .votes()
-                .without(node.name())
+                .quorumLossWarning(node.name())
                 .or(() ->
-                        forecast.fates().stream()
-                                .filter(fate -> fate.server().isEmpty())
+                        forecast.vmForecasts().stream()
+                                .filter(prediction -> prediction.server().isEmpty())
                                 .findFirst()
-                                .map(fate ->
+                                .map(prediction ->
                                         "%s. VM %s: %s"
                                                 .formatted(
-                                                        forecast.sentence(),
-                                                        fate.vm(),
-                                                        fate.explanation())));
+                                                        forecast.summary(),
+                                                        prediction.vm(),
+                                                        prediction.explanation())));
     }
 
     /**
@@ -184,15 +185,15 @@ public record Drill(
      *
      * @param vms all that there are
      */
-    public static Drill begin(Forecast forecast, Collection<Present> vms, Instant at) {
+    public static Drill start(Forecast forecast, Collection<Present> vms, Instant at) {
         return new Drill(
                 forecast.server(),
                 at,
                 Stage.CUT,
                 false,
-                forecast.fates().stream()
+                forecast.vmForecasts().stream()
                         .flatMap(
-                                fate -> find(fate.vm(), vms).stream().map(vm -> Trial.of(fate, vm)))
+                                prediction -> find(prediction.vm(), vms).stream().map(vm -> VmResult.of(prediction, vm)))
                         .toList());
     }
 
@@ -203,104 +204,104 @@ public record Drill(
     /**
      * The same drill after one more look at the cluster.
      *
-     * @param isOpen whether the server hears the others again
-     * @param isGivenUp whether nobody waits for it any longer
+     * @param isReconnected whether the server hears the others again
+     * @param isTimedOut whether nobody waits for it any longer
      */
-    public Drill look(ObservedCluster seen, boolean isOpen, boolean isGivenUp) {
-        if (!seen.isCurrent() && !isGivenUp) {
+    public Drill update(ObservedCluster cluster, boolean isReconnected, boolean isTimedOut) {
+        if (!cluster.isCurrent() && !isTimedOut) {
             return this;
         }
-        var node = seen.nodes().stream().filter(one -> one.name().equals(server)).findFirst();
-        boolean isLost = node.filter(one -> !one.standing().isLost()).isEmpty();
+        var node = cluster.nodes().stream().filter(candidate -> candidate.name().equals(server)).findFirst();
+        boolean isLost = node.filter(candidate -> !candidate.status().isLost()).isEmpty();
         return new Drill(
                 server,
                 startedAt,
-                isOpen ? afterwards(node, isLost, isGivenUp) : stage,
-                isMissed || isLost,
+                isReconnected ? stageAfterIsolation(node, isLost, isTimedOut) : stage,
+                wasIsolationDetected || isLost,
                 stage == Stage.CUT
-                        ? trials.stream().map(trial -> look(trial, seen, isOpen)).toList()
-                        : trials);
+                        ? vmResults.stream().map(vmResult -> update(vmResult, cluster, isReconnected)).toList()
+                        : vmResults);
     }
 
-    private static Stage afterwards(
-            Optional<ObservedNode> node, boolean isLost, boolean isGivenUp) {
+    private static Stage stageAfterIsolation(
+            Optional<ObservedNode> node, boolean isLost, boolean isTimedOut) {
         if (!isLost) {
             return Stage.BACK;
         }
-        return isGivenUp || node.filter(Drill::isSwitchedOff).isPresent()
+        return isTimedOut || node.filter(Drill::isPoweredOff).isPresent()
                 ? Stage.AWAY
                 : Stage.RETURNING;
     }
 
-    private static boolean isSwitchedOff(ObservedNode node) {
+    private static boolean isPoweredOff(ObservedNode node) {
         return node.state() instanceof ServerState.Fenced fenced
-                && fenced.proof().kind() == Proof.Kind.AGENT;
+                && fenced.proof().kind() == FencingProof.Kind.AGENT;
     }
 
     /**
-     * @param isLast whether what holds now is what became of the VM
+     * @param isFinalCheck whether what holds now is what became of the VM
      */
-    private Trial look(Trial trial, ObservedCluster seen, boolean isLast) {
-        return find(trial.forecast().vm(), seen.vms())
-                .filter(vm -> trial.measured().isEmpty() && vm.vm().isWanted())
-                .filter(vm -> isLast || trial.isDecided(vm, server))
-                .map(vm -> trial.with(trial.measure(vm)))
-                .orElse(trial);
+    private VmResult update(VmResult vmResult, ObservedCluster cluster, boolean isFinalCheck) {
+        return find(vmResult.forecast().vm(), cluster.vms())
+                .filter(vm -> vmResult.measurement().isEmpty() && vm.vm().shouldRun())
+                .filter(vm -> isFinalCheck || vmResult.runsWithout(vm, server))
+                .map(vm -> vmResult.with(vmResult.measure(vm)))
+                .orElse(vmResult);
     }
 
     /** Whether all went as the forecast said, and the server is back. */
     public boolean isAsForecast() {
-        return stage != Stage.AWAY && wentAsForecast();
+        return stage != Stage.AWAY && vmsMatchedForecast();
     }
 
     /** Whether all went as the forecast said for the VMs, wherever the server is now. */
-    public boolean wentAsForecast() {
-        return isMissed && trials.stream().noneMatch(Trial::isOtherwise);
+    public boolean vmsMatchedForecast() {
+        return wasIsolationDetected && vmResults.stream().noneMatch(VmResult::deviatesFromForecast);
     }
 
     /** How far it is, or how it went; without a full stop. */
-    public String sentence() {
+    public String summary() {
         return switch (stage) {
             case CUT ->
-                    trials.isEmpty()
+                    vmResults.isEmpty()
                             ? "%s is isolated, and no VM is affected".formatted(server)
                             : "%s is isolated. Results so far: %d of %s"
                                     .formatted(
                                             server,
-                                            trials.stream()
-                                                    .filter(trial -> trial.measured().isPresent())
+                                            vmResults.stream()
+                                                    .filter(vmResult -> vmResult.measurement().isPresent())
                                                     .count(),
-                                            Phrase.count(trials.size(), "VM"));
+                                            Phrases.count(vmResults.size(), "VM"));
             case RETURNING -> server + " is no longer isolated and is rejoining";
-            case BACK -> result();
+            case BACK -> describeResult();
             case AWAY ->
                     "%s. %s has not rejoined: check the server, and power it on if its fence agent powered it off"
-                            .formatted(result(), server);
+                            .formatted(describeResult(), server);
         };
     }
 
-    private String result() {
-        if (!isMissed) {
+    private String describeResult() {
+        if (!wasIsolationDetected) {
             return "No node detected the isolation of %s, so failover was not tested"
                     .formatted(server);
         }
-        var others =
-                trials.stream()
-                        .filter(Trial::isOtherwise)
-                        .map(trial -> trial.forecast().vm())
+        var deviatingVms =
+                vmResults.stream()
+                        .filter(VmResult::deviatesFromForecast)
+                        .map(vmResult -> vmResult.forecast().vm())
                         .toList();
-        return others.isEmpty()
+        return deviatingVms.isEmpty()
                 ? "The drill went as predicted"
-                : "The drill did not go as predicted for " + Phrase.list(others);
+                : "The drill did not go as predicted for " + Phrases.list(deviatingVms);
     }
 
     /** The same for somebody who sees some VMs only. */
-    public Drill only(Predicate<VmName> theirs) {
+    public Drill restrictedTo(Predicate<VmName> isVisible) {
         return new Drill(
                 server,
                 startedAt,
                 stage,
-                isMissed,
-                trials.stream().filter(trial -> theirs.test(trial.forecast().vm())).toList());
+                wasIsolationDetected,
+                vmResults.stream().filter(vmResult -> isVisible.test(vmResult.forecast().vm())).toList());
     }
 }

@@ -20,37 +20,37 @@ public final class DrillSchedule {
      * @param isUpdating whether nodes have different versions
      * @param self the node that asks
      */
-    public static Optional<ServerName> of(
+    public static Optional<ServerName> serverToIsolate(
             DrillPlan plan,
-            ObservedCluster seen,
+            ObservedCluster cluster,
             boolean isUpdating,
             ServerName self,
             Instant now) {
-        return isUpdating || !isCalm(seen)
+        return isUpdating || !isHealthy(cluster)
                 ? Optional.empty()
-                : plan.turn(
+                : plan.dueServer(
                                 now,
-                                seen.nodes().stream()
+                                cluster.nodes().stream()
                                         .filter(ObservedNode::isServer)
                                         .map(ObservedNode::name)
                                         .toList())
-                        .filter(server -> watcher(seen, server).filter(self::equals).isPresent());
+                        .filter(server -> monitoringNode(cluster, server).filter(self::equals).isPresent());
     }
 
-    private static boolean isCalm(ObservedCluster seen) {
-        return seen.isCurrent()
-                && seen.view().disarming().isEmpty()
-                && seen.nodes().stream()
+    private static boolean isHealthy(ObservedCluster cluster) {
+        return cluster.isCurrent()
+                && cluster.view().disarmPeriod().isEmpty()
+                && cluster.nodes().stream()
                         .allMatch(node ->
-                                node.standing() == ObservedNode.Standing.UP
+                                node.status() == ObservedNode.Status.UP
                                         && node.cutOffFrom().isEmpty()
-                                        && node.clockAhead().isEmpty()
-                                        && node.sickParts().isEmpty());
+                                        && node.clockOffset().isEmpty()
+                                        && node.unhealthyComponents().isEmpty());
     }
 
     /** The server itself hears nobody during its drill, so another node has to watch. */
-    private static Optional<ServerName> watcher(ObservedCluster seen, ServerName server) {
-        return seen.nodes().stream()
+    private static Optional<ServerName> monitoringNode(ObservedCluster cluster, ServerName server) {
+        return cluster.nodes().stream()
                 .map(ObservedNode::name)
                 .filter(node -> !node.equals(server))
                 .min(Comparator.comparing(ServerName::value));

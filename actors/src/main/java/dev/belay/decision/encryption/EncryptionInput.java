@@ -1,13 +1,14 @@
 package dev.belay.decision.encryption;
 
-import dev.belay.decision.encryption.Encryption.NodeKey;
+import dev.belay.model.WireName;
+import dev.belay.decision.encryption.EncryptionState.NodeKey;
 import dev.belay.model.ServerName;
 import java.util.List;
 
 /** What is said about the encryption of what nodes say to each other. */
 public sealed interface EncryptionInput {
     /** An operator wants it, or no longer. */
-    record Choose(boolean on) implements EncryptionInput {}
+    @WireName("Choose") record SetEnabled(@WireName("on") boolean enabled) implements EncryptionInput {}
 
     /**
      * An operator wants it no longer, as a node that is off has lost its key: the others speak
@@ -19,10 +20,10 @@ public sealed interface EncryptionInput {
     record RenewKey(ServerName node) implements EncryptionInput {}
 
     /** The first node of a new cluster wants it, unless somebody has chosen already. */
-    record Begin() implements EncryptionInput {}
+    @WireName("Begin") record EnableByDefault() implements EncryptionInput {}
 
     /** A node tells of itself. */
-    record Tell(NodeKey key) implements EncryptionInput {}
+    @WireName("Tell") record PublishKey(NodeKey key) implements EncryptionInput {}
 
     /**
      * A machine that joins tells its key. That crosses the network readably, so a node is admitted
@@ -38,8 +39,8 @@ public sealed interface EncryptionInput {
      *
      * @param nodes all of the cluster
      */
-    record Close(List<ServerName> nodes) implements EncryptionInput {
-        public Close {
+    @WireName("Close") record ClosePlaintextPorts(List<ServerName> nodes) implements EncryptionInput {
+        public ClosePlaintextPorts {
             nodes = List.copyOf(nodes);
         }
     }

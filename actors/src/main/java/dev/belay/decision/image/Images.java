@@ -1,5 +1,6 @@
 package dev.belay.decision.image;
 
+import dev.belay.model.WireName;
 import dev.belay.model.ClusterImage;
 import java.util.List;
 import java.util.Optional;
@@ -7,10 +8,10 @@ import java.util.Optional;
 /**
  * The images of the cluster, which each of its servers gets.
  *
- * @param changes how many events made it: of two the one with more is newer
+ * @param version how many events made it: of two the one with more is newer
  */
-public record Images(long changes, List<ClusterImage> all) {
-    public static final Images NEW = new Images(0, List.of());
+public record Images(@WireName("changes") long version, List<ClusterImage> all) {
+    public static final Images EMPTY = new Images(0, List.of());
 
     public Images {
         all = List.copyOf(all);

@@ -1,5 +1,6 @@
 package dev.belay.decision.membership;
 
+import dev.belay.model.WireName;
 import dev.belay.model.ServerName;
 import java.time.Instant;
 import java.util.List;
@@ -9,42 +10,42 @@ import java.util.Optional;
  * The nodes of a cluster that was founded with {@code belay init}, and which of them shall vote.
  * Clusters whose nodes all have the list in their configuration have none here.
  *
- * @param changes how many events made it: of two lists the one with more is newer
+ * @param version how many events made it: of two lists the one with more is newer
  * @param nodes in the order in which they joined
- * @param votes how many votes were ever given: the next one gets a number that nobody had
- * @param most how many nodes vote where there are enough, 3 or 5
- * @param former names of nodes that were removed. They are not given again: whoever has such a name
+ * @param raftIdsIssued how many votes were ever given: the next one gets a number that nobody had
+ * @param maxVoters how many nodes vote where there are enough, 3 or 5
+ * @param formerNames names of nodes that were removed. They are not given again: whoever has such a name
  *     would be believed about what the old node ran
  */
 public record MemberList(
-        long changes,
+        @WireName("changes") long version,
         List<Member> nodes,
-        long votes,
-        int most,
+        @WireName("votes") long raftIdsIssued,
+        @WireName("most") int maxVoters,
         List<Invitation> invitations,
-        List<ServerName> former) {
-    public static final MemberList NEW =
-            new MemberList(0, List.of(), 0, VoterSelection.USUAL, List.of(), List.of());
+        @WireName("former") List<ServerName> formerNames) {
+    public static final MemberList EMPTY =
+            new MemberList(0, List.of(), 0, VoterSelection.DEFAULT_VOTER_COUNT, List.of(), List.of());
 
     public MemberList {
         nodes = List.copyOf(nodes);
         invitations = List.copyOf(invitations);
-        former = List.copyOf(former);
+        formerNames = List.copyOf(formerNames);
     }
 
     /**
      * One node.
      *
      * @param address on the cluster's network
-     * @param vote its Raft id, which no other node ever had; empty: it shall not vote
+     * @param raftId its Raft id, which no other node ever had; empty: it shall not vote
      */
-    public record Member(ServerName name, boolean witness, String address, String vote) {
-        public boolean votes() {
-            return !vote.isEmpty();
+    public record Member(ServerName name, boolean witness, String address, @WireName("vote") String raftId) {
+        public boolean hasVote() {
+            return !raftId.isEmpty();
         }
 
-        Member with(String other) {
-            return new Member(name, witness, address, other);
+        Member withRaftId(String newRaftId) {
+            return new Member(name, witness, address, newRaftId);
         }
     }
 
@@ -54,7 +55,7 @@ public record MemberList(
      * @param hash of the token, which itself is stored nowhere
      * @param usedBy the node that joined with it: it gets the same answer when it asks again
      */
-    public record Invitation(String hash, Instant end, Optional<ServerName> usedBy) {}
+    public record Invitation(String hash, @WireName("end") Instant expiresAt, Optional<ServerName> usedBy) {}
 
     public boolean isFounded() {
         return !nodes.isEmpty();

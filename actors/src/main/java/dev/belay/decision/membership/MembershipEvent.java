@@ -1,5 +1,6 @@
 package dev.belay.decision.membership;
 
+import dev.belay.model.WireName;
 import dev.belay.decision.membership.MemberList.Member;
 import dev.belay.model.JournalEvent;
 import dev.belay.model.ServerName;
@@ -12,40 +13,40 @@ public sealed interface MembershipEvent extends JournalEvent {
     record ClusterFounded(Instant at, Member founder) implements MembershipEvent {}
 
     /**
-     * @param hash of the token
+     * @param tokenHash of the token
      */
-    record TokenMade(Instant at, String hash, Instant end) implements MembershipEvent {}
+    @WireName("TokenMade") record JoinTokenCreated(Instant at, @WireName("hash") String tokenHash, @WireName("end") Instant expiresAt) implements MembershipEvent {}
 
     /**
      * A node joined, and its token is used up.
      *
-     * @param insteadOf the node whose place it took
+     * @param replacedNode the node whose place it took
      * @param nodes all of them from now on
-     * @param votes how many votes were ever given
+     * @param raftIdsIssued how many votes were ever given
      */
     record NodeAdded(
             Instant at,
             ServerName name,
-            String hash,
-            Optional<ServerName> insteadOf,
+            @WireName("hash") String tokenHash,
+            @WireName("insteadOf") Optional<ServerName> replacedNode,
             List<Member> nodes,
-            long votes)
+            @WireName("votes") long raftIdsIssued)
             implements MembershipEvent {}
 
     /**
      * An operator wants as many nodes to vote, where there are enough.
      *
-     * @param most 3 or 5
+     * @param maxVoters 3 or 5
      * @param nodes all of them, with the votes that they shall have from now on
-     * @param votes how many votes were ever given
+     * @param raftIdsIssued how many votes were ever given
      */
-    record VotersChosen(Instant at, int most, List<Member> nodes, long votes)
+    @WireName("VotersChosen") record MaxVotersSet(Instant at, @WireName("most") int maxVoters, List<Member> nodes, @WireName("votes") long raftIdsIssued)
             implements MembershipEvent {}
 
     /**
      * @param nodes those that are left
-     * @param votes how many votes were ever given
+     * @param raftIdsIssued how many votes were ever given
      */
-    record NodeRemoved(Instant at, ServerName name, List<Member> nodes, long votes)
+    record NodeRemoved(Instant at, ServerName name, List<Member> nodes, @WireName("votes") long raftIdsIssued)
             implements MembershipEvent {}
 }

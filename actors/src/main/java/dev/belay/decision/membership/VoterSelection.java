@@ -13,39 +13,39 @@ import java.util.stream.Collectors;
  */
 final class VoterSelection {
     /** How many vote unless an operator wants more. */
-    static final int USUAL = 3;
+    static final int DEFAULT_VOTER_COUNT = 3;
 
     /**
      * @param nodes with the votes that they shall have
-     * @param votes how many were ever given
+     * @param raftIdsIssued how many were ever given
      */
-    record Allotment(List<Member> nodes, long votes) {}
+    record Assignment(List<Member> nodes, long raftIdsIssued) {}
 
     private VoterSelection() {}
 
     /**
-     * @param most how many vote where there are enough nodes
+     * @param maxVoters how many vote where there are enough nodes
      */
-    static Allotment of(List<Member> nodes, long given, int most) {
-        int size = nodes.size() < USUAL ? 1 : nodes.size() < most ? USUAL : most;
+    static Assignment assign(List<Member> nodes, long previouslyIssued, int maxVoters) {
+        int voterCount = nodes.size() < DEFAULT_VOTER_COUNT ? 1 : nodes.size() < maxVoters ? DEFAULT_VOTER_COUNT : maxVoters;
         var ranked = new ArrayList<>(nodes);
         ranked.sort(
-                Comparator.comparing((Member node) -> size == 1 || !isFirstWitness(node, nodes))
-                        .thenComparing(node -> !node.votes()));
-        var voting = ranked.stream().limit(size).map(Member::name).collect(Collectors.toSet());
-        var after = new ArrayList<Member>();
-        long votes = given;
+                Comparator.comparing((Member node) -> voterCount == 1 || !isFirstWitness(node, nodes))
+                        .thenComparing(node -> !node.hasVote()));
+        var voterNames = ranked.stream().limit(voterCount).map(Member::name).collect(Collectors.toSet());
+        var updated = new ArrayList<Member>();
+        long raftIdsIssued = previouslyIssued;
         for (var node : nodes) {
-            if (!voting.contains(node.name())) {
-                after.add(node.with(""));
-            } else if (node.votes()) {
-                after.add(node);
+            if (!voterNames.contains(node.name())) {
+                updated.add(node.withRaftId(""));
+            } else if (node.hasVote()) {
+                updated.add(node);
             } else {
-                votes++;
-                after.add(node.with(node.name() + "." + votes));
+                raftIdsIssued++;
+                updated.add(node.withRaftId(node.name() + "." + raftIdsIssued));
             }
         }
-        return new Allotment(List.copyOf(after), votes);
+        return new Assignment(List.copyOf(updated), raftIdsIssued);
     }
 
     private static boolean isFirstWitness(Member node, List<Member> nodes) {

@@ -1,14 +1,14 @@
 package dev.belay.decision.replica;
 
-import dev.belay.decision.Turn;
+import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.replica.ReplicaState.Borrows;
-import dev.belay.decision.replica.ReplicaState.Copying;
-import dev.belay.decision.replica.ReplicaState.Follows;
-import dev.belay.decision.replica.ReplicaState.Leads;
-import dev.belay.decision.replica.ReplicaState.Runs;
-import dev.belay.decision.replica.ReplicaState.Sends;
+import dev.belay.decision.replica.ReplicaState.Borrowing;
+import dev.belay.decision.replica.ReplicaState.Syncing;
+import dev.belay.decision.replica.ReplicaState.Secondary;
+import dev.belay.decision.replica.ReplicaState.Primary;
+import dev.belay.decision.replica.ReplicaState.Running;
+import dev.belay.decision.replica.ReplicaState.MigratingToLender;
 import dev.belay.model.PairAddress;
 import dev.belay.model.RunRight;
 import java.util.Optional;
@@ -21,102 +21,102 @@ import java.util.Optional;
 final class ReplicaBorrowing {
     private ReplicaBorrowing() {}
 
-    static Turn<ReplicaState, ReplicaCommand> borrow(
-            ReplicaState state, Runs runs, RunRight holder) {
-        return switch (runs.bond()) {
-            case Leads(var second) when second.equals(holder) -> begin(state, runs, holder, 1);
+    static Transition<ReplicaState, ReplicaCommand> borrow(
+            ReplicaState state, Running running, RunRight mirror) {
+        return switch (running.role()) {
+            case Primary(var secondary) when secondary.equals(mirror) -> startBorrowing(state, running, mirror, 1);
             // How far it is only the hypervisor knows: this process came up since.
-            case Copying(var second, var inHand) when second.equals(holder) && !inHand ->
-                    begin(state, runs, holder, 1);
-            case Borrows(var lender, var tries, var inHand)
-                    when lender.equals(holder) && tries > 0 && !inHand ->
-                    tries < ReplicaErrands.TRIES
-                            ? begin(state, runs, holder, tries + 1)
-                            : ReplicaErrands.giveUp(state, runs);
-            case Sends(var lender, var sent) when lender.equals(holder) ->
-                    sent
-                            ? sent(state, runs, lender)
+            case Syncing(var secondary, var inProgress) when secondary.equals(mirror) && !inProgress ->
+                    startBorrowing(state, running, mirror, 1);
+            case Borrowing(var lender, var attempts, var inProgress)
+                    when lender.equals(mirror) && attempts > 0 && !inProgress ->
+                    attempts < ReplicaPairing.MAX_ROLE_CHANGE_ATTEMPTS
+                            ? startBorrowing(state, running, mirror, attempts + 1)
+                            : ReplicaPairing.killReplica(state, running);
+            case MigratingToLender(var lender, var isSent) when lender.equals(mirror) ->
+                    isSent
+                            ? onGuestSent(state, running, lender)
                             // It breaks that off, and says so.
-                            : Turn.of(state, new ReplicaCommand.Borrow(runs.right(), holder));
-            default -> Turn.of(state);
+                            : Transition.of(state, new ReplicaCommand.Borrow(running.runRight(), mirror));
+            default -> Transition.of(state);
         };
     }
 
-    private static Turn<ReplicaState, ReplicaCommand> begin(
-            ReplicaState state, Runs runs, RunRight holder, int tries) {
-        return Turn.of(
-                state.standing(runs.with(new Borrows(holder, tries, true))),
-                new ReplicaCommand.Borrow(runs.right(), holder));
+    private static Transition<ReplicaState, ReplicaCommand> startBorrowing(
+            ReplicaState state, Running running, RunRight mirror, int attempts) {
+        return Transition.of(
+                state.withPhase(running.with(new Borrowing(mirror, attempts, true))),
+                new ReplicaCommand.Borrow(running.runRight(), mirror));
     }
 
     /** What was wrong with its own disks does not matter any more. */
-    static Turn<ReplicaState, ReplicaCommand> done(ReplicaState state, Runs runs, RunRight holder) {
-        return isBorrowing(runs, holder)
-                ? Turn.of(
-                        state.standing(
-                                runs.with(new Borrows(holder, 0, false)).with(Optional.empty())))
-                : Turn.of(state);
+    static Transition<ReplicaState, ReplicaCommand> onDisksBorrowed(ReplicaState state, Running running, RunRight mirror) {
+        return isSwitchingToMirror(running, mirror)
+                ? Transition.of(
+                        state.withPhase(
+                                running.with(new Borrowing(mirror, 0, false)).with(Optional.empty())))
+                : Transition.of(state);
     }
 
-    static Turn<ReplicaState, ReplicaCommand> failed(
-            ReplicaState state, Runs runs, RunRight holder) {
-        return isBorrowing(runs, holder) && runs.bond() instanceof Borrows(_, var tries, _)
-                ? Turn.of(state.standing(runs.with(new Borrows(holder, tries, false))))
-                : Turn.of(state);
+    static Transition<ReplicaState, ReplicaCommand> onBorrowFailed(
+            ReplicaState state, Running running, RunRight mirror) {
+        return isSwitchingToMirror(running, mirror) && running.role() instanceof Borrowing(_, var attempts, _)
+                ? Transition.of(state.withPhase(running.with(new Borrowing(mirror, attempts, false))))
+                : Transition.of(state);
     }
 
-    private static boolean isBorrowing(Runs runs, RunRight holder) {
-        return runs.bond() instanceof Borrows(var lender, _, var inHand)
-                && lender.equals(holder)
-                && inHand;
+    private static boolean isSwitchingToMirror(Running running, RunRight mirror) {
+        return running.role() instanceof Borrowing(var lender, _, var inProgress)
+                && lender.equals(mirror)
+                && inProgress;
     }
 
     // ---- after them
 
-    static Turn<ReplicaState, ReplicaCommand> send(
-            ReplicaState state, Runs runs, VmAction.RaisePair order) {
-        var lender = order.secondary();
-        return switch (runs.bond()) {
-            case Borrows(var holder, var tries, _) when holder.equals(lender) && tries == 0 ->
-                    Turn.of(
-                            state.standing(runs.with(new Sends(lender, false))),
-                            new ReplicaCommand.Raise(runs.right(), lender, order.at()));
+    static Transition<ReplicaState, ReplicaCommand> migrateToLender(
+            ReplicaState state, Running running, VmAction.StartSync command) {
+        var lender = command.secondary();
+        return switch (running.role()) {
+            case Borrowing(var mirror, var attempts, _) when mirror.equals(lender) && attempts == 0 ->
+                    Transition.of(
+                            state.withPhase(running.with(new MigratingToLender(lender, false))),
+                            new ReplicaCommand.Sync(running.runRight(), lender, command.address()));
             // It could not leave its own disks yet, and has to first.
-            case Borrows(var holder, var tries, _) when holder.equals(lender) && tries > 0 ->
-                    borrow(state, runs, lender);
-            case Sends(var to, var sent) when to.equals(lender) && sent ->
-                    sent(state, runs, lender);
-            default -> Turn.of(state);
+            case Borrowing(var mirror, var attempts, _) when mirror.equals(lender) && attempts > 0 ->
+                    borrow(state, running, lender);
+            case MigratingToLender(var target, var isSent) when target.equals(lender) && isSent ->
+                    onGuestSent(state, running, lender);
+            default -> Transition.of(state);
         };
     }
 
-    static Turn<ReplicaState, ReplicaCommand> sent(ReplicaState state, Runs runs, RunRight lender) {
-        return Turn.of(
-                state.standing(runs.with(new Sends(lender, true))),
-                new ReplicaCommand.Tell(new VmInput.GuestSent(runs.right(), lender)));
+    static Transition<ReplicaState, ReplicaCommand> onGuestSent(ReplicaState state, Running running, RunRight lender) {
+        return Transition.of(
+                state.withPhase(running.with(new MigratingToLender(lender, true))),
+                new ReplicaCommand.NotifyEntity(new VmInput.GuestSent(running.runRight(), lender)));
     }
 
     /** Its guest could not be sent. If it cannot even go on here, nothing is left to save. */
-    static Turn<ReplicaState, ReplicaCommand> stays(
-            ReplicaState state, Runs runs, ReplicaInput.RaiseBroke broke) {
-        return broke.undone()
-                ? Turn.of(
-                        state.standing(runs.with(new Borrows(broke.secondary(), 0, false))),
-                        new ReplicaCommand.Tell(
-                                new VmInput.RaiseFailed(
-                                        runs.right(), broke.secondary(), broke.why())))
-                : ReplicaErrands.giveUp(state, runs);
+    static Transition<ReplicaState, ReplicaCommand> onMigrationFailed(
+            ReplicaState state, Running running, ReplicaInput.SyncFailed failure) {
+        return failure.rolledBack()
+                ? Transition.of(
+                        state.withPhase(running.with(new Borrowing(failure.secondary(), 0, false))),
+                        new ReplicaCommand.NotifyEntity(
+                                new VmInput.SyncFailed(
+                                        running.runRight(), failure.secondary(), failure.reason())))
+                : ReplicaPairing.killReplica(state, running);
     }
 
     /** The lender keeps the disks, and could not get ready for the guest that uses them. */
-    static Turn<ReplicaState, ReplicaCommand> expectsNobody(
-            ReplicaState state, Runs runs, ReplicaInput.StartFailed failed) {
-        return runs.bond() instanceof Follows(var first, var at)
-                        && at.map(PairAddress::isMirror).orElse(true)
-                ? Turn.of(
+    static Transition<ReplicaState, ReplicaCommand> onLenderPrepareFailed(
+            ReplicaState state, Running running, ReplicaInput.StartFailed failure) {
+        return running.role() instanceof Secondary(var primary, var address)
+                        && address.map(PairAddress::isMirror).orElse(true)
+                ? Transition.of(
                         state,
-                        new ReplicaCommand.Tell(
-                                new VmInput.RaiseFailed(first, runs.right(), failed.why())))
-                : Turn.of(state);
+                        new ReplicaCommand.NotifyEntity(
+                                new VmInput.SyncFailed(primary, running.runRight(), failure.reason())))
+                : Transition.of(state);
     }
 }

@@ -11,122 +11,122 @@ import java.util.Optional;
 /**
  * One VM on one server.
  *
- * @param floor no right with an epoch up to this one is begun here any more; on disk
- * @param standing where the newest right stands here
+ * @param epochFloor no right with an epoch up to this one is begun here any more; on disk
+ * @param phase where the newest right stands here
  */
-public record ReplicaState(VmName vm, Epoch floor, Standing standing) {
+public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
     /** When the node's process comes up, before the hypervisor said what it found. */
-    public static ReplicaState of(VmName vm, Epoch floor) {
-        return new ReplicaState(vm, floor, new Nothing());
+    public static ReplicaState of(VmName vm, Epoch epochFloor) {
+        return new ReplicaState(vm, epochFloor, new Absent());
     }
 
-    ReplicaState standing(Standing next) {
-        return new ReplicaState(vm, floor, next);
+    ReplicaState withPhase(Phase next) {
+        return new ReplicaState(vm, epochFloor, next);
     }
 
-    ReplicaState refusing(Epoch upTo) {
-        return upTo.isAfter(floor) ? new ReplicaState(vm, upTo, standing) : this;
+    ReplicaState withEpochFloorAtLeast(Epoch epoch) {
+        return epoch.isAfter(epochFloor) ? new ReplicaState(vm, epoch, phase) : this;
     }
 
-    public boolean runs(RunRight right) {
-        return standing() instanceof Runs runs && runs.right().equals(right);
+    public boolean isRunning(RunRight runRight) {
+        return phase() instanceof Running running && running.runRight().equals(runRight);
     }
 
     /** One of two that listens to the other: it runs, and no raise of it is in hand. */
-    public Optional<Bonded> bond() {
-        return standing() instanceof Runs runs
-                        && !(runs.bond() instanceof Copying raising && raising.inHand())
-                ? ReplicaErrands.partner(runs.bond())
-                        .map(partner ->
-                                new Bonded(
-                                        runs.right(), partner, !(runs.bond() instanceof Follows)))
+    public Optional<ActivePair> activePair() {
+        return phase() instanceof Running running
+                        && !(running.role() instanceof Syncing syncing && syncing.inProgress())
+                ? ReplicaPairing.peerOf(running.role())
+                        .map(peer ->
+                                new ActivePair(
+                                        running.runRight(), peer, !(running.role() instanceof Secondary)))
                 : Optional.empty();
     }
 
     /**
-     * @param leads the one that is heard; the other one does not know from when on they run in
+     * @param isPrimary the one that is heard; the other one does not know from when on they run in
      *     lockstep until it hears from it
      */
-    public record Bonded(RunRight own, RunRight partner, boolean leads) {}
+    public record ActivePair(RunRight local, RunRight peer, boolean isPrimary) {}
 
-    public sealed interface Standing {}
+    public sealed interface Phase {}
 
     /** Nothing of the VM is known here. */
-    public record Nothing() implements Standing {}
+    public record Absent() implements Phase {}
 
-    /** The hypervisor starts it. {@code then}: a stop that came meanwhile. */
-    public record InStart(RunRight right, Optional<StopReplica> then) implements Standing {}
+    /** The hypervisor starts it. {@code pendingStop}: a stop that came meanwhile. */
+    public record Starting(RunRight runRight, Optional<StopReplica> pendingStop) implements Phase {}
 
     /**
-     * @param trouble told again whenever the entity asks
+     * @param problem told again whenever the entity asks
      */
-    public record Runs(RunRight right, String detail, Optional<VmInput> trouble, Bond bond)
-            implements Standing {
-        public Runs(RunRight right, String detail, Optional<VmInput> trouble) {
-            this(right, detail, trouble, new Alone());
+    public record Running(RunRight runRight, String detail, Optional<VmInput> problem, PairRole role)
+            implements Phase {
+        public Running(RunRight runRight, String detail, Optional<VmInput> problem) {
+            this(runRight, detail, problem, new Alone());
         }
 
-        Runs with(Bond next) {
-            return new Runs(right, detail, trouble, next);
+        Running with(PairRole next) {
+            return new Running(runRight, detail, problem, next);
         }
 
-        Runs with(Optional<VmInput> news) {
-            return new Runs(right, detail, news, bond);
+        Running with(Optional<VmInput> newProblem) {
+            return new Running(runRight, detail, newProblem, role);
         }
     }
 
     /** What a replica that runs is to one on another server. */
-    public sealed interface Bond {}
+    public sealed interface PairRole {}
 
-    public record Alone() implements Bond {}
+    public record Alone() implements PairRole {}
 
     /**
-     * Brings its secondary into lockstep. Not {@code inHand}: it was found so when the process came
+     * Brings its secondary into lockstep. Not {@code inProgress}: it was found so when the process came
      * up, and how far it is the hypervisor knows.
      */
-    public record Copying(RunRight secondary, boolean inHand) implements Bond {}
+    public record Syncing(RunRight secondary, boolean inProgress) implements PairRole {}
 
     /** Runs in lockstep, and is the one that is heard. */
-    public record Leads(RunRight secondary) implements Bond {}
+    public record Primary(RunRight secondary) implements PairRole {}
 
     /**
      * Waits for its primary, or runs in lockstep with it; never heard.
      *
-     * @param at where it waits; empty when the process came up since
+     * @param address where it waits; empty when the process came up since
      */
-    public record Follows(RunRight primary, Optional<PairAddress> at) implements Bond {}
+    public record Secondary(RunRight primary, Optional<PairAddress> address) implements PairRole {}
 
     /**
-     * The pair is over and this one goes on alone. Not {@code inHand}: it could not yet, and the
+     * The pair is over and this one goes on alone. Not {@code inProgress}: it could not yet, and the
      * next order tries again.
      */
-    public record GoingSolo(RunRight loser, int tries, boolean inHand) implements Bond {}
+    public record GoingSolo(RunRight loser, int attempts, boolean inProgress) implements PairRole {}
 
     /**
      * Runs over the disks that the other one keeps for it.
      *
-     * @param tries in vain; 0: it does
-     * @param inHand it is being brought there; otherwise the next order tries again
+     * @param attempts in vain; 0: it does
+     * @param inProgress it is being brought there; otherwise the next order tries again
      */
-    public record Borrows(RunRight holder, int tries, boolean inHand) implements Bond {}
+    public record Borrowing(RunRight mirror, int attempts, boolean inProgress) implements PairRole {}
 
     /**
      * Its guest goes to the server that lends it disks.
      *
      * @param sent that one has all of it, and here it never goes on
      */
-    public record Sends(RunRight lender, boolean sent) implements Bond {}
+    public record MigratingToLender(RunRight lender, boolean sent) implements PairRole {}
 
-    /** The hypervisor ends it; not {@code inHand}: it could not, and the next order tries again. */
-    public record InStop(RunRight right, boolean kill, boolean inHand) implements Standing {}
+    /** The hypervisor ends it; not {@code inProgress}: it could not, and the next order tries again. */
+    public record Stopping(RunRight runRight, boolean kill, boolean inProgress) implements Phase {}
 
     /**
-     * A start failed and may have left something running: that is ended first, then {@code news} is
-     * told (safety.md 6). Not {@code inHand}: it could not be, and the next order tries again.
+     * A start failed and may have left something running: that is ended first, then {@code report} is
+     * told (safety.md 6). Not {@code inProgress}: it could not be, and the next order tries again.
      */
-    public record ClearingUp(RunRight right, VmInput.ReplicaStartFailed news, boolean inHand)
-            implements Standing {}
+    public record CleaningUp(RunRight runRight, VmInput.ReplicaStartFailed report, boolean inProgress)
+            implements Phase {}
 
-    /** {@code news}: how it ended, told again whenever the entity asks. */
-    public record Ended(RunRight right, VmInput news) implements Standing {}
+    /** {@code report}: how it ended, told again whenever the entity asks. */
+    public record Terminated(RunRight runRight, VmInput report) implements Phase {}
 }

@@ -15,7 +15,7 @@ import java.util.Optional;
  */
 public sealed interface ServerAction {
     /** To the server's node: you are in, with this incarnation. */
-    record Welcome(Server server) implements ServerAction {}
+    record NotifyAdmitted(Server server) implements ServerAction {}
 
     /**
      * To the server's node: kill what incarnations up to this one left, then ask again as its
@@ -23,24 +23,24 @@ public sealed interface ServerAction {
      *
      * @param fenced otherwise a node that holds {@code upTo} need not: its own join is on the way
      */
-    record TellClean(ServerName server, Incarnation upTo, boolean fenced) implements ServerAction {}
+    record RequestCleanup(ServerName server, Incarnation upTo, boolean fenced) implements ServerAction {}
 
     /**
      * Wait until no lease of this incarnation can be live, from now on, then say LeaseWaited.
      *
-     * @param doubt its number, so that what was begun for an earlier one is known; {@link #FENCED}:
+     * @param suspicionId its number, so that what was begun for an earlier one is known; {@link #FENCED}:
      *     the incarnation is fenced, and gets no lease any more
-     * @param length empty: the journal does not say which terms its leases had, so for as long as
+     * @param duration empty: the journal does not say which terms its leases had, so for as long as
      *     the longest that the waiter knows of
      */
-    record AwaitLease(Incarnation incarnation, long doubt, Optional<Duration> length)
+    record AwaitLeaseExpiry(Incarnation incarnation, long suspicionId, Optional<Duration> duration)
             implements ServerAction {
         public static final long FENCED = 0;
 
         /** Whoever waits may have other terms in its configuration, and an old copy of ours. */
-        static AwaitLease of(Server server, long doubt) {
-            return new AwaitLease(
-                    server.incarnation(), doubt, server.terms().map(LeaseTerms::proofWait));
+        static AwaitLeaseExpiry of(Server server, long suspicionId) {
+            return new AwaitLeaseExpiry(
+                    server.incarnation(), suspicionId, server.terms().map(LeaseTerms::expiryWait));
         }
     }
 
@@ -48,13 +48,13 @@ public sealed interface ServerAction {
     record CallFenceAgent(ServerName server, Incarnation incarnation) implements ServerAction {}
 
     /** Whatever the fence agent has not done yet to this server it shall not do any more. */
-    record CallOffFenceAgent(ServerName server) implements ServerAction {}
+    record CancelFenceAgent(ServerName server) implements ServerAction {}
 
     /** Say LossAged when the window is over, counted from now. */
-    record AgeLoss(long number) implements ServerAction {}
+    record ScheduleFailureExpiry(long failureNumber) implements ServerAction {}
 
     /** Say CooledDown when the cool-down is over, counted from now. */
-    record CoolDown(Incarnation incarnation) implements ServerAction {}
+    record ScheduleCoolDown(Incarnation incarnation) implements ServerAction {}
 
-    record TellVm(VmName vm, VmInput news) implements ServerAction {}
+    record NotifyVm(VmName vm, VmInput notification) implements ServerAction {}
 }

@@ -2,16 +2,16 @@ package dev.belay.decision.server;
 
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
-import dev.belay.decision.Proof;
+import dev.belay.decision.FencingProof;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerEvent.FencingProved;
-import dev.belay.decision.server.ServerEvent.FreezeEnded;
+import dev.belay.decision.server.ServerEvent.FencingSuspensionEnded;
 import dev.belay.decision.server.ServerEvent.MemoryChanged;
-import dev.belay.decision.server.ServerEvent.QemuTold;
+import dev.belay.decision.server.ServerEvent.QemuReported;
 import dev.belay.decision.server.ServerEvent.ServerAdmitted;
 import dev.belay.decision.server.ServerEvent.ServerFenced;
-import dev.belay.decision.server.ServerEvent.TermsTold;
-import dev.belay.decision.server.ServerState.Known;
+import dev.belay.decision.server.ServerEvent.LeaseTermsReported;
+import dev.belay.decision.server.ServerState.Registered;
 import dev.belay.decision.server.ServerState.Live;
 import dev.belay.decision.server.ServerState.Server;
 import dev.belay.model.Incarnation;
@@ -26,7 +26,7 @@ import java.util.Optional;
 final class ServerAdmission {
     private ServerAdmission() {}
 
-    static Decision<ServerEvent, ServerAction> first(
+    static Decision<ServerEvent, ServerAction> admitNewServer(
             Instant at, ServerName name, ServerInput.Join join) {
         return admit(at, name, Incarnation.NONE.next(), join, List.of());
     }
@@ -35,28 +35,28 @@ final class ServerAdmission {
      * It answers, in the same life as before. What it says of its leases is in the journal before
      * it is welcome: it asks for none before that.
      */
-    static Decision<ServerEvent, ServerAction> again(Live s, Instant at, ServerInput.Join join) {
-        var news = news(s, at, join);
-        ServerState now = s;
-        for (var event : news) {
-            now = ServerHistory.apply(now, event);
+    static Decision<ServerEvent, ServerAction> readmit(Live state, Instant at, ServerInput.Join join) {
+        var events = changeEvents(state, at, join);
+        ServerState updated = state;
+        for (var event : events) {
+            updated = ServerEventApplier.apply(updated, event);
         }
-        return new Accepted<>(news, ServerReservations.welcome((Live) now));
+        return new Accepted<>(events, ServerReservations.admissionActions((Live) updated));
     }
 
-    private static List<ServerEvent> news(Live s, Instant at, ServerInput.Join join) {
+    private static List<ServerEvent> changeEvents(Live state, Instant at, ServerInput.Join join) {
         var events = new ArrayList<ServerEvent>();
-        if (!s.server().covers(join.terms())) {
-            events.add(new TermsTold(at, join.terms()));
+        if (!state.server().covers(join.terms())) {
+            events.add(new LeaseTermsReported(at, join.terms()));
         }
-        if (join.memoryMiB() != s.server().memoryMiB()) {
+        if (join.memoryMiB() != state.server().memoryMiB()) {
             events.add(new MemoryChanged(at, join.memoryMiB()));
         }
         join.qemu()
-                .filter(told -> !s.qemu().equals(Optional.of(told)))
-                .ifPresent(told -> events.add(new QemuTold(at, told)));
-        if (s.freeze().isPresent()) {
-            events.add(new FreezeEnded(at));
+                .filter(qemu -> !state.qemu().equals(Optional.of(qemu)))
+                .ifPresent(qemu -> events.add(new QemuReported(at, qemu)));
+        if (state.fencingSuspension().isPresent()) {
+            events.add(new FencingSuspensionEnded(at));
         }
         return events;
     }
@@ -68,42 +68,42 @@ final class ServerAdmission {
      * nothing. A node that said it was clean is never welcomed to that incarnation again: whoever
      * hears of it late would take the new life for ended.
      */
-    static Decision<ServerEvent, ServerAction> next(
-            Instant at, Known s, ServerInput.Join join, List<VmName> vms) {
-        var old = s.server();
-        boolean fenced = ServerState.live(s).isEmpty();
-        boolean rebooted = !join.bootId().equals(old.bootId());
-        boolean named = join.holding().equals(old.incarnation());
-        if (!named || !join.clean()) {
+    static Decision<ServerEvent, ServerAction> admitNextIncarnation(
+            Instant at, Registered state, ServerInput.Join join, List<VmName> vms) {
+        var previous = state.server();
+        boolean fenced = ServerState.live(state).isEmpty();
+        boolean rebooted = !join.bootId().equals(previous.bootId());
+        boolean refersToPrevious = join.lastIncarnation().equals(previous.incarnation());
+        if (!refersToPrevious || !join.cleanedUp()) {
             // One that names it and is live in the journal has another boot: it may not go on.
             return new Accepted<>(
                     List.of(),
                     List.of(
-                            new ServerAction.TellClean(
-                                    old.name(), old.incarnation(), fenced || named)));
+                            new ServerAction.RequestCleanup(
+                                    previous.name(), previous.incarnation(), fenced || refersToPrevious)));
         }
         var proof =
                 rebooted
-                        ? new Proof(Proof.Kind.REBOOTED, "the server rebooted", at)
-                        : new Proof(
-                                Proof.Kind.CLEANED,
+                        ? new FencingProof(FencingProof.Kind.REBOOTED, "the server rebooted", at)
+                        : new FencingProof(
+                                FencingProof.Kind.CLEANED,
                                 "the server reported that it killed all its VMs",
                                 at);
-        var before = new ArrayList<ServerEvent>();
+        var precedingEvents = new ArrayList<ServerEvent>();
         if (!fenced) {
-            before.add(new ServerFenced(at, old.name(), old.incarnation(), List.of()));
+            precedingEvents.add(new ServerFenced(at, previous.name(), previous.incarnation(), List.of()));
         }
-        before.add(new FencingProved(at, old.incarnation(), proof));
-        var admitted = admit(at, old.name(), old.incarnation().next(), join, before);
-        var actions = new ArrayList<>(admitted.actions());
+        precedingEvents.add(new FencingProved(at, previous.incarnation(), proof));
+        var admission = admit(at, previous.name(), previous.incarnation().next(), join, precedingEvents);
+        var actions = new ArrayList<>(admission.actions());
         if (fenced) {
-            actions.add(new ServerAction.CallOffFenceAgent(old.name()));
+            actions.add(new ServerAction.CancelFenceAgent(previous.name()));
         }
-        if (s.losses().quarantined()) {
-            actions.add(new ServerAction.CoolDown(old.incarnation().next()));
+        if (state.failures().quarantined()) {
+            actions.add(new ServerAction.ScheduleCoolDown(previous.incarnation().next()));
         }
-        tellProved(actions, old, vms, proof);
-        return new Accepted<>(admitted.events(), actions);
+        addProofNotifications(actions, previous, vms, proof);
+        return new Accepted<>(admission.events(), actions);
     }
 
     private static Accepted<ServerEvent, ServerAction> admit(
@@ -111,25 +111,25 @@ final class ServerAdmission {
             ServerName name,
             Incarnation incarnation,
             ServerInput.Join join,
-            List<ServerEvent> before) {
-        var next =
+            List<ServerEvent> precedingEvents) {
+        var server =
                 new Server(
                         name,
                         incarnation,
                         join.bootId(),
                         join.memoryMiB(),
                         Optional.of(join.terms()));
-        var events = new ArrayList<>(before);
-        events.add(new ServerAdmitted(at, next));
-        join.qemu().ifPresent(told -> events.add(new QemuTold(at, told)));
-        return new Accepted<>(events, List.of(new ServerAction.Welcome(next)));
+        var events = new ArrayList<>(precedingEvents);
+        events.add(new ServerAdmitted(at, server));
+        join.qemu().ifPresent(qemu -> events.add(new QemuReported(at, qemu)));
+        return new Accepted<>(events, List.of(new ServerAction.NotifyAdmitted(server)));
     }
 
-    static void tellProved(
-            List<ServerAction> actions, Server server, List<VmName> vms, Proof proof) {
+    static void addProofNotifications(
+            List<ServerAction> actions, Server server, List<VmName> vms, FencingProof proof) {
         for (var vm : vms) {
             actions.add(
-                    new ServerAction.TellVm(
+                    new ServerAction.NotifyVm(
                             vm,
                             new VmInput.FenceProved(server.name(), server.incarnation(), proof)));
         }

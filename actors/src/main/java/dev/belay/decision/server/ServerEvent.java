@@ -1,9 +1,10 @@
 package dev.belay.decision.server;
 
+import dev.belay.model.WireName;
 import dev.belay.decision.Component;
 import dev.belay.decision.Evidence;
-import dev.belay.decision.Proof;
-import dev.belay.decision.Qemu;
+import dev.belay.decision.FencingProof;
+import dev.belay.decision.QemuInfo;
 import dev.belay.decision.server.ServerState.Server;
 import dev.belay.model.Epoch;
 import dev.belay.model.GuardedEvent;
@@ -27,12 +28,12 @@ public sealed interface ServerEvent extends JournalEvent {
     }
 
     /** It asks for leases of these terms from here on, longer ones than were known of. */
-    record TermsTold(Instant at, LeaseTerms terms) implements ServerEvent {}
+    @WireName("TermsTold") record LeaseTermsReported(Instant at, LeaseTerms terms) implements ServerEvent {}
 
     record MemoryChanged(Instant at, int memoryMiB) implements ServerEvent {}
 
     /** What it runs VMs with, told by its node: for the first time in this life, or anew. */
-    record QemuTold(Instant at, Qemu qemu) implements ServerEvent {}
+    @WireName("QemuTold") record QemuReported(Instant at, QemuInfo qemu) implements ServerEvent {}
 
     /**
      * One of its parts got worse or better, or is new or gone.
@@ -48,11 +49,11 @@ public sealed interface ServerEvent extends JournalEvent {
     /**
      * It lacks something to start a VM that it may have to take, or has it again.
      *
-     * @param lacks all that it lacks from here on, by VM
+     * @param missingPrerequisites all that it lacks from here on, by VM
      */
-    record LacksChanged(Instant at, Map<VmName, String> lacks) implements ServerEvent {
-        public LacksChanged {
-            lacks = Map.copyOf(lacks);
+    @WireName("LacksChanged") record MissingPrerequisitesChanged(Instant at, @WireName("lacks") Map<VmName, String> missingPrerequisites) implements ServerEvent {
+        public MissingPrerequisitesChanged {
+            missingPrerequisites = Map.copyOf(missingPrerequisites);
         }
     }
 
@@ -65,27 +66,27 @@ public sealed interface ServerEvent extends JournalEvent {
      * It does not answer: no right and no lease for it, while its last one is waited out. Nothing
      * has been given away yet.
      *
-     * @param number no other doubt about this server has it
+     * @param suspicionId no other doubt about this server has it
      */
-    record ServerDoubted(
+    @WireName("ServerDoubted") record ServerSuspected(
             Instant at,
             ServerName name,
             Incarnation incarnation,
-            long number,
+            @WireName("number") long suspicionId,
             List<Evidence> evidence)
             implements ServerEvent, GuardedEvent {
-        public ServerDoubted {
+        public ServerSuspected {
             evidence = List.copyOf(evidence);
         }
 
         @Override
         public List<JournalGuard> guards() {
-            return List.of(new JournalGuard.Doubts(name, incarnation));
+            return List.of(new JournalGuard.Suspects(name, incarnation));
         }
     }
 
     /** It goes on as before. */
-    record DoubtEnded(Instant at, ServerName name, Incarnation incarnation, String why)
+    @WireName("DoubtEnded") record SuspicionCleared(Instant at, ServerName name, Incarnation incarnation, @WireName("why") String reason)
             implements ServerEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
@@ -108,22 +109,22 @@ public sealed interface ServerEvent extends JournalEvent {
 
     record FenceAgentFailed(Instant at, String detail) implements ServerEvent {}
 
-    /** It was lost, the {@code number}th time in its life. */
-    record LossCounted(Instant at, long number) implements ServerEvent {}
+    /** It was lost, the {@code failureNumber}th time in its life. */
+    @WireName("LossCounted") record FailureCounted(Instant at, @WireName("number") long failureNumber) implements ServerEvent {}
 
     /** That loss is so long ago that it does not count any more. */
-    record LossForgotten(Instant at, long number) implements ServerEvent {}
+    @WireName("LossForgotten") record FailureForgotten(Instant at, @WireName("number") long failureNumber) implements ServerEvent {}
 
     /** It gets no new VMs from here on. */
-    record QuarantineBegan(Instant at, int losses) implements ServerEvent {}
+    record QuarantineBegan(Instant at, @WireName("losses") int failures) implements ServerEvent {}
 
-    record QuarantineEnded(Instant at, String why) implements ServerEvent {}
+    record QuarantineEnded(Instant at, @WireName("why") String reason) implements ServerEvent {}
 
-    /** It does not answer, and is not fenced because {@code vanished} of {@code before} do not. */
-    record FreezeBegan(Instant at, int vanished, int before) implements ServerEvent {}
+    /** It does not answer, and is not fenced because {@code vanishedServers} of {@code totalServers} do not. */
+    @WireName("FreezeBegan") record FencingSuspended(Instant at, @WireName("vanished") int vanishedServers, @WireName("before") int totalServers) implements ServerEvent {}
 
     /** It answers again. */
-    record FreezeEnded(Instant at) implements ServerEvent {}
+    @WireName("FreezeEnded") record FencingSuspensionEnded(Instant at) implements ServerEvent {}
 
     /** It is to be empty, and gets no new VMs from here on. */
     record MaintenanceBegan(Instant at, boolean restartVms) implements ServerEvent {}
@@ -134,7 +135,7 @@ public sealed interface ServerEvent extends JournalEvent {
      * It was heard in the same life after its fence agent had confirmed that it is off: the agent's
      * word is worth nothing, and its lease is waited out.
      */
-    record ProofVoided(Instant at, Incarnation incarnation, String why) implements ServerEvent {}
+    @WireName("ProofVoided") record FencingProofVoided(Instant at, Incarnation incarnation, @WireName("why") String reason) implements ServerEvent {}
 
-    record FencingProved(Instant at, Incarnation incarnation, Proof proof) implements ServerEvent {}
+    record FencingProved(Instant at, Incarnation incarnation, FencingProof proof) implements ServerEvent {}
 }

@@ -1,9 +1,10 @@
 package dev.belay.decision.server;
 
+import dev.belay.model.WireName;
 import dev.belay.decision.Component;
 import dev.belay.decision.Evidence;
-import dev.belay.decision.Qemu;
-import dev.belay.decision.vm.fit.OutOfReach;
+import dev.belay.decision.QemuInfo;
+import dev.belay.decision.vm.fit.UnreachablePairs;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
@@ -21,32 +22,32 @@ public sealed interface ServerInput {
     record EndQuarantine() implements Request {}
 
     /** What an operator wants of the VMs on it while they work on it. */
-    sealed interface Maintain extends Request {}
+    sealed interface MaintenanceRequest extends Request {}
 
     /**
      * Its VMs shall leave it, and no new ones come.
      *
      * @param restartVms also those that cannot do so while they run
      */
-    record BeginMaintenance(boolean restartVms) implements Maintain {}
+    record BeginMaintenance(boolean restartVms) implements MaintenanceRequest {}
 
     /** It may have VMs again. */
-    record EndMaintenance() implements Maintain {}
+    record EndMaintenance() implements MaintenanceRequest {}
 
     /**
      * A person says that the server is off and runs nothing, and is trusted.
      *
      * @param incarnation the one that they looked at
-     * @param answers whether it answers a node of the cluster, which would prove them wrong
+     * @param responding whether it answers a node of the cluster, which would prove them wrong
      */
-    record ConfirmOff(Incarnation incarnation, boolean answers) implements Request {}
+    record ConfirmOff(Incarnation incarnation, @WireName("answers") boolean responding) implements Request {}
 
     /**
      * The server's node asks to be admitted, and asks again now and then.
      *
-     * @param holding the newest incarnation that it knows to have had, in this boot or an earlier
+     * @param lastIncarnation the newest incarnation that it knows to have had, in this boot or an earlier
      *     one
-     * @param clean it has just killed everything that older incarnations may have left and closed
+     * @param cleanedUp it has just killed everything that older incarnations may have left and closed
      *     their exports
      * @param terms of the leases that this process of the node asks for
      * @param qemu empty: it has not looked yet
@@ -54,32 +55,32 @@ public sealed interface ServerInput {
     record Join(
             String bootId,
             int memoryMiB,
-            Incarnation holding,
-            boolean clean,
+            @WireName("holding") Incarnation lastIncarnation,
+            @WireName("clean") boolean cleanedUp,
             LeaseTerms terms,
-            Optional<Qemu> qemu)
+            Optional<QemuInfo> qemu)
             implements ServerInput {}
 
     /**
      * The server does not answer.
      *
-     * @param vanished how many servers vanished at about the same time and have not been back for
+     * @param vanishedServers how many servers vanished at about the same time and have not been back for
      *     long, this one among them
-     * @param before how many there were before that
+     * @param totalServers how many there were before that
      * @param armed whether Belay may move VMs by itself now
-     * @param inVain whether to fence it would help nobody: see {@link OutOfReach}
-     * @param haste what its silence asks for
-     * @param doubt a number that no doubt about this server has had yet
+     * @param fencingFutile whether to fence it would help nobody: see {@link UnreachablePairs}
+     * @param mode what its silence asks for
+     * @param suspicionId a number that no doubt about this server has had yet
      */
     record Lost(
             Incarnation incarnation,
             List<Evidence> evidence,
-            int vanished,
-            int before,
+            int vanishedServers,
+            int totalServers,
             boolean armed,
-            boolean inVain,
-            Haste haste,
-            long doubt)
+            boolean fencingFutile,
+            FencingMode mode,
+            long suspicionId)
             implements ServerInput {
         public Lost {
             evidence = List.copyOf(evidence);
@@ -87,37 +88,37 @@ public sealed interface ServerInput {
     }
 
     /** How soon a server that does not answer is fenced, and whether its fence agent is called. */
-    enum Haste {
+    enum FencingMode {
         /** It may be back in a moment: when its lease has been waited out. */
-        WAITED_OUT,
+        AFTER_LEASE_EXPIRY,
         /** As above; but some of what it runs does not live by its lease (safety.md 14). */
-        WAITED_OUT_AND_SWITCHED_OFF,
+        POWER_OFF_AFTER_LEASE_EXPIRY,
         /** Its process is dead, or an operator wants no longer silence to be borne. */
         AT_ONCE
     }
 
     /** This incarnation answers the node that decides about it. */
-    record Heard(Incarnation incarnation) implements ServerInput {}
+    record Responded(Incarnation incarnation) implements ServerInput {}
 
     /**
      * The longest lease that this incarnation can hold has run out, with margin, on the waiter's
      * own clock.
      *
-     * @param doubt as of {@link ServerAction.AwaitLease}
-     * @param look what was seen of the server a moment ago; empty: it is not lost any more
+     * @param suspicionId as of {@link ServerAction.AwaitLeaseExpiry}
+     * @param latestObservation what was seen of the server a moment ago; empty: it is not lost any more
      */
-    record LeaseWaited(Incarnation incarnation, long doubt, String detail, Optional<Lost> look)
+    record LeaseExpired(Incarnation incarnation, long suspicionId, String detail, Optional<Lost> latestObservation)
             implements ServerInput {}
 
     /** From the server's node: its system shuts down, and nothing of this incarnation runs. */
-    record Leaves(Incarnation incarnation) implements ServerInput {}
+    record SignedOff(Incarnation incarnation) implements ServerInput {}
 
-    /** The fence agent ended. {@code off}: it switched the server off and confirmed that. */
-    record AgentAnswered(Incarnation incarnation, boolean off, String detail)
+    /** The fence agent ended. {@code poweredOff}: it switched the server off and confirmed that. */
+    record FenceAgentFinished(Incarnation incarnation, boolean poweredOff, String detail)
             implements ServerInput {}
 
     /** The loss of this number was a window ago, on the waiter's own clock. */
-    record LossAged(long number) implements ServerInput {}
+    record FailureExpired(long failureNumber) implements ServerInput {}
 
     /** This incarnation has been up for the whole cool-down, on the waiter's own clock. */
     record CooledDown(Incarnation incarnation) implements ServerInput {}
@@ -125,9 +126,9 @@ public sealed interface ServerInput {
     /**
      * From the server's node: how its parts are now, all of them. It says so again now and then.
      */
-    record ComponentsTold(Incarnation incarnation, List<Component> components)
+    record ComponentsReported(Incarnation incarnation, List<Component> components)
             implements ServerInput {
-        public ComponentsTold {
+        public ComponentsReported {
             components = List.copyOf(components);
         }
     }
@@ -136,21 +137,21 @@ public sealed interface ServerInput {
      * From the server's node: what it lacks to start VMs that it may have to take, by VM; those
      * that it could start now are left out. It says so again now and then.
      */
-    record LacksTold(Incarnation incarnation, Map<VmName, String> lacks) implements ServerInput {
-        public LacksTold {
-            lacks = Map.copyOf(lacks);
+    record MissingPrerequisitesReported(Incarnation incarnation, @WireName("lacks") Map<VmName, String> missingPrerequisites) implements ServerInput {
+        public MissingPrerequisitesReported {
+            missingPrerequisites = Map.copyOf(missingPrerequisites);
         }
     }
 
     /** What a VM's entity wants. They come in crowds when a server dies. */
-    sealed interface VmWish extends ServerInput {}
+    sealed interface VmRequest extends ServerInput {}
 
     /** A VM wants memory here for its replica at {@code epoch}. */
-    record Reserve(VmName vm, Epoch epoch, int memoryMiB) implements VmWish {}
+    record Reserve(VmName vm, Epoch epoch, int memoryMiB) implements VmRequest {}
 
     /** The VM does not run here any more, at least not with an epoch up to this one. */
-    record Release(VmName vm, Epoch upTo) implements VmWish {}
+    record Release(VmName vm, Epoch upTo) implements VmRequest {}
 
     /** A VM that has its right here asks how that incarnation stands. */
-    record AskStanding(VmName vm, Incarnation incarnation) implements VmWish {}
+    record QueryIncarnationStatus(VmName vm, Incarnation incarnation) implements VmRequest {}
 }

@@ -20,68 +20,68 @@ final class ServerReservations {
     private ServerReservations() {}
 
     static Decision<ServerEvent, ServerAction> reserve(
-            Live s, Instant at, ServerInput.Reserve reserve) {
-        var server = s.server();
-        var held = s.reservations().get(reserve.vm());
-        if (held != null && held.epoch().isAfter(reserve.epoch())) {
-            return new Ignored<>("memory is reserved for " + held.epoch() + ", which is newer");
+            Live state, Instant at, ServerInput.Reserve reserve) {
+        var server = state.server();
+        var existing = state.reservations().get(reserve.vm());
+        if (existing != null && existing.epoch().isAfter(reserve.epoch())) {
+            return new Ignored<>("memory is reserved for " + existing.epoch() + ", which is newer");
         }
-        var reserved =
-                new ServerAction.TellVm(
+        var confirmation =
+                new ServerAction.NotifyVm(
                         reserve.vm(),
                         new VmInput.Reserved(server.name(), server.incarnation(), reserve.epoch()));
-        if (held != null
-                && held.memoryMiB() == reserve.memoryMiB()
-                && held.epoch().equals(reserve.epoch())) {
-            return new Accepted<>(List.of(), List.of(reserved));
+        if (existing != null
+                && existing.memoryMiB() == reserve.memoryMiB()
+                && existing.epoch().equals(reserve.epoch())) {
+            return new Accepted<>(List.of(), List.of(confirmation));
         }
-        if (held == null && s.maintenance().isPresent()) {
-            return refuse(reserve, server.name(), ServerExplanation.maintained(server.name()));
+        if (existing == null && state.maintenance().isPresent()) {
+            return refuse(reserve, server.name(), ServerExplanation.maintenanceReason(server.name()));
         }
-        int free = s.freeMiB() + (held == null ? 0 : held.memoryMiB());
-        if (reserve.memoryMiB() > free) {
+        int freeMiB = state.freeMiB() + (existing == null ? 0 : existing.memoryMiB());
+        if (reserve.memoryMiB() > freeMiB) {
             return refuse(
                     reserve,
                     server.name(),
                     "only %d MiB of %d MiB free, %d MiB needed"
-                            .formatted(free, server.memoryMiB(), reserve.memoryMiB()));
+                            .formatted(freeMiB, server.memoryMiB(), reserve.memoryMiB()));
         }
         return new Accepted<>(
                 List.of(new MemoryReserved(at, reserve.vm(), reserve.epoch(), reserve.memoryMiB())),
-                List.of(reserved));
+                List.of(confirmation));
     }
 
     static Decision<ServerEvent, ServerAction> release(
-            Live s, Instant at, ServerInput.Release release) {
-        var held = s.reservations().get(release.vm());
-        return held == null || held.epoch().isAfter(release.upTo())
+            Live state, Instant at, ServerInput.Release release) {
+        var existing = state.reservations().get(release.vm());
+        return existing == null || existing.epoch().isAfter(release.upTo())
                 ? new Ignored<>("nothing reserved up to " + release.upTo())
                 : new Accepted<>(List.of(new MemoryReleased(at, release.vm())), List.of());
     }
 
     static Decision<ServerEvent, ServerAction> refuse(
-            ServerInput.Reserve reserve, ServerName server, String why) {
+            ServerInput.Reserve reserve, ServerName server, String reason) {
         return new Accepted<>(
                 List.of(),
                 List.of(
-                        new ServerAction.TellVm(
+                        new ServerAction.NotifyVm(
                                 reserve.vm(),
-                                new VmInput.ReservationRefused(server, reserve.epoch(), why))));
+                                new VmInput.ReservationRefused(server, reserve.epoch(), reason))));
     }
 
     /**
      * You are in. With it each VM hears again what is kept for it here: a release that was lost
      * would otherwise keep the memory for ever.
      */
-    static List<ServerAction> welcome(Live s) {
-        var server = s.server();
+    static List<ServerAction> admissionActions(Live state) {
+        var server = state.server();
         var actions = new ArrayList<ServerAction>();
-        actions.add(new ServerAction.Welcome(server));
-        s.reservations().entrySet().stream()
+        actions.add(new ServerAction.NotifyAdmitted(server));
+        state.reservations().entrySet().stream()
                 .sorted(Map.Entry.comparingByKey(Comparator.comparing(vm -> vm.value())))
                 .forEach(entry ->
                         actions.add(
-                                new ServerAction.TellVm(
+                                new ServerAction.NotifyVm(
                                         entry.getKey(),
                                         new VmInput.Reserved(
                                                 server.name(),
@@ -91,8 +91,8 @@ final class ServerReservations {
     }
 
     /** In a fixed order, so that the same input always gives the same decision. */
-    static List<VmName> vms(Live s) {
-        return s.reservations().keySet().stream()
+    static List<VmName> reservedVms(Live state) {
+        return state.reservations().keySet().stream()
                 .sorted(Comparator.comparing(VmName::value))
                 .toList();
     }

@@ -1,9 +1,10 @@
 package dev.belay.decision.server;
 
+import dev.belay.model.WireName;
 import dev.belay.decision.Component;
 import dev.belay.decision.Evidence;
-import dev.belay.decision.Proof;
-import dev.belay.decision.Qemu;
+import dev.belay.decision.FencingProof;
+import dev.belay.decision.QemuInfo;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
@@ -20,116 +21,116 @@ public sealed interface ServerState {
     record Unknown() implements ServerState {}
 
     /** Admitted at least once. */
-    sealed interface Known extends ServerState {
+    sealed interface Registered extends ServerState {
         Server server();
 
-        Losses losses();
+        FailureHistory failures();
 
         /** It is to be empty, and gets no new VMs. */
         Optional<Maintenance> maintenance();
 
-        Known with(Losses losses);
+        Registered with(FailureHistory failures);
 
-        Known withMaintenance(Optional<Maintenance> maintenance);
+        Registered withMaintenance(Optional<Maintenance> maintenance);
     }
 
     /**
      * Admitted: its lease is renewed, VMs may be placed on it.
      *
-     * @param freeze it does not answer, and is not fenced because most servers do not
+     * @param fencingSuspension it does not answer, and is not fenced because most servers do not
      * @param qemu what it runs VMs with; empty: its node has not told yet
      * @param components how its parts are, as its node told last; empty: it has not told yet
-     * @param lacks what keeps it from starting VMs that it may have to take, as its node told last.
+     * @param missingPrerequisites what keeps it from starting VMs that it may have to take, as its node told last.
      *     Those that it could start now are left out
      */
     record Live(
             Server server,
             Map<VmName, Reservation> reservations,
-            Losses losses,
-            Optional<Freeze> freeze,
+            @WireName("losses") FailureHistory failures,
+            @WireName("freeze") Optional<FencingSuspension> fencingSuspension,
             Optional<Maintenance> maintenance,
-            Optional<Qemu> qemu,
+            Optional<QemuInfo> qemu,
             List<Component> components,
-            Map<VmName, String> lacks)
-            implements Known {
+            @WireName("lacks") Map<VmName, String> missingPrerequisites)
+            implements Registered {
         public Live {
             reservations = Map.copyOf(reservations);
             components = List.copyOf(components);
-            lacks = Map.copyOf(lacks);
+            missingPrerequisites = Map.copyOf(missingPrerequisites);
         }
 
         /** Nothing is known that it lacks. */
         public Live(
                 Server server,
                 Map<VmName, Reservation> reservations,
-                Losses losses,
-                Optional<Freeze> freeze,
+                FailureHistory failures,
+                Optional<FencingSuspension> fencingSuspension,
                 Optional<Maintenance> maintenance,
-                Optional<Qemu> qemu,
+                Optional<QemuInfo> qemu,
                 List<Component> components) {
-            this(server, reservations, losses, freeze, maintenance, qemu, components, Map.of());
+            this(server, reservations, failures, fencingSuspension, maintenance, qemu, components, Map.of());
         }
 
         /** In use. */
         public Live(
                 Server server,
                 Map<VmName, Reservation> reservations,
-                Losses losses,
-                Optional<Freeze> freeze) {
+                FailureHistory failures,
+                Optional<FencingSuspension> fencingSuspension) {
             this(
                     server,
                     reservations,
-                    losses,
-                    freeze,
+                    failures,
+                    fencingSuspension,
                     Optional.empty(),
                     Optional.empty(),
                     List.of());
         }
 
         @Override
-        public Live with(Losses newLosses) {
+        public Live with(FailureHistory newFailures) {
             return new Live(
-                    server, reservations, newLosses, freeze, maintenance, qemu, components, lacks);
+                    server, reservations, newFailures, fencingSuspension, maintenance, qemu, components, missingPrerequisites);
         }
 
         @Override
-        public Live withMaintenance(Optional<Maintenance> changed) {
-            return new Live(server, reservations, losses, freeze, changed, qemu, components, lacks);
+        public Live withMaintenance(Optional<Maintenance> newMaintenance) {
+            return new Live(server, reservations, failures, fencingSuspension, newMaintenance, qemu, components, missingPrerequisites);
         }
 
-        Live with(Optional<Freeze> newFreeze) {
+        Live with(Optional<FencingSuspension> newSuspension) {
             return new Live(
-                    server, reservations, losses, newFreeze, maintenance, qemu, components, lacks);
+                    server, reservations, failures, newSuspension, maintenance, qemu, components, missingPrerequisites);
         }
 
-        Live with(Qemu told) {
+        Live with(QemuInfo reported) {
             return new Live(
                     server,
                     reservations,
-                    losses,
-                    freeze,
+                    failures,
+                    fencingSuspension,
                     maintenance,
-                    Optional.of(told),
+                    Optional.of(reported),
                     components,
-                    lacks);
+                    missingPrerequisites);
         }
 
-        Live with(Server changed) {
+        Live with(Server updated) {
             return new Live(
-                    changed, reservations, losses, freeze, maintenance, qemu, components, lacks);
+                    updated, reservations, failures, fencingSuspension, maintenance, qemu, components, missingPrerequisites);
         }
 
-        Live with(Map<VmName, Reservation> kept) {
-            return new Live(server, kept, losses, freeze, maintenance, qemu, components, lacks);
+        Live with(Map<VmName, Reservation> newReservations) {
+            return new Live(server, newReservations, failures, fencingSuspension, maintenance, qemu, components, missingPrerequisites);
         }
 
-        Live withComponents(List<Component> told) {
-            return new Live(server, reservations, losses, freeze, maintenance, qemu, told, lacks);
+        Live withComponents(List<Component> reported) {
+            return new Live(server, reservations, failures, fencingSuspension, maintenance, qemu, reported, missingPrerequisites);
         }
 
-        Live withLacks(Map<VmName, String> told) {
+        Live withMissingPrerequisites(Map<VmName, String> reported) {
             return new Live(
-                    server, reservations, losses, freeze, maintenance, qemu, components, told);
+                    server, reservations, failures, fencingSuspension, maintenance, qemu, components, reported);
         }
 
         public int reservedMiB() {
@@ -146,10 +147,10 @@ public sealed interface ServerState {
      * live as before; so nothing that it has was given away yet.
      *
      * @param live as it was, and will be if it is heard
-     * @param number of this doubt
+     * @param suspicionId of this doubt
      */
-    record Doubted(Live live, long number, List<Evidence> evidence) implements Known {
-        public Doubted {
+    record Suspect(Live live, @WireName("number") long suspicionId, List<Evidence> evidence) implements Registered {
+        public Suspect {
             evidence = List.copyOf(evidence);
         }
 
@@ -159,8 +160,8 @@ public sealed interface ServerState {
         }
 
         @Override
-        public Losses losses() {
-            return live.losses();
+        public FailureHistory failures() {
+            return live.failures();
         }
 
         @Override
@@ -168,18 +169,18 @@ public sealed interface ServerState {
             return live.maintenance();
         }
 
-        Doubted with(Live changed) {
-            return new Doubted(changed, number, evidence);
+        Suspect with(Live updated) {
+            return new Suspect(updated, suspicionId, evidence);
         }
 
         @Override
-        public Doubted with(Losses newLosses) {
-            return with(live.with(newLosses));
+        public Suspect with(FailureHistory newFailures) {
+            return with(live.with(newFailures));
         }
 
         @Override
-        public Doubted withMaintenance(Optional<Maintenance> changed) {
-            return with(live.withMaintenance(changed));
+        public Suspect withMaintenance(Optional<Maintenance> newMaintenance) {
+            return with(live.withMaintenance(newMaintenance));
         }
     }
 
@@ -187,7 +188,7 @@ public sealed interface ServerState {
     static Optional<Live> live(ServerState state) {
         return switch (state) {
             case Live live -> Optional.of(live);
-            case Doubted doubted -> Optional.of(doubted.live());
+            case Suspect suspect -> Optional.of(suspect.live());
             case Unknown _, Fencing _, Fenced _ -> Optional.empty();
         };
     }
@@ -198,9 +199,9 @@ public sealed interface ServerState {
             List<VmName> vms,
             List<Evidence> evidence,
             Optional<String> agentFailure,
-            Losses losses,
+            @WireName("losses") FailureHistory failures,
             Optional<Maintenance> maintenance)
-            implements Known {
+            implements Registered {
         public Fencing {
             vms = List.copyOf(vms);
             evidence = List.copyOf(evidence);
@@ -212,50 +213,50 @@ public sealed interface ServerState {
                 List<VmName> vms,
                 List<Evidence> evidence,
                 Optional<String> agentFailure,
-                Losses losses) {
-            this(server, vms, evidence, agentFailure, losses, Optional.empty());
+                FailureHistory failures) {
+            this(server, vms, evidence, agentFailure, failures, Optional.empty());
         }
 
         @Override
-        public Fencing with(Losses newLosses) {
-            return new Fencing(server, vms, evidence, agentFailure, newLosses, maintenance);
+        public Fencing with(FailureHistory newFailures) {
+            return new Fencing(server, vms, evidence, agentFailure, newFailures, maintenance);
         }
 
         @Override
-        public Fencing withMaintenance(Optional<Maintenance> changed) {
-            return new Fencing(server, vms, evidence, agentFailure, losses, changed);
+        public Fencing withMaintenance(Optional<Maintenance> newMaintenance) {
+            return new Fencing(server, vms, evidence, agentFailure, failures, newMaintenance);
         }
 
-        Fencing agentFailed(String detail) {
-            return new Fencing(server, vms, evidence, Optional.of(detail), losses, maintenance);
+        Fencing withAgentFailure(String detail) {
+            return new Fencing(server, vms, evidence, Optional.of(detail), failures, maintenance);
         }
     }
 
     /** Nothing of this incarnation runs any more, and it is known why. */
-    record Fenced(Server server, Proof proof, Losses losses, Optional<Maintenance> maintenance)
-            implements Known {
+    record Fenced(Server server, FencingProof proof, @WireName("losses") FailureHistory failures, Optional<Maintenance> maintenance)
+            implements Registered {
         /** In use when it was lost. */
-        public Fenced(Server server, Proof proof, Losses losses) {
-            this(server, proof, losses, Optional.empty());
+        public Fenced(Server server, FencingProof proof, FailureHistory failures) {
+            this(server, proof, failures, Optional.empty());
         }
 
         @Override
-        public Fenced with(Losses newLosses) {
-            return new Fenced(server, proof, newLosses, maintenance);
+        public Fenced with(FailureHistory newFailures) {
+            return new Fenced(server, proof, newFailures, maintenance);
         }
 
         @Override
-        public Fenced withMaintenance(Optional<Maintenance> changed) {
-            return new Fenced(server, proof, losses, changed);
+        public Fenced withMaintenance(Optional<Maintenance> newMaintenance) {
+            return new Fenced(server, proof, failures, newMaintenance);
         }
     }
 
     /**
      * So many servers vanished at about the same time that none is fenced (safety.md 16).
      *
-     * @param before how many there were before
+     * @param totalServers how many there were before
      */
-    record Freeze(int vanished, int before) {}
+    record FencingSuspension(@WireName("vanished") int vanishedServers, @WireName("before") int totalServers) {}
 
     /**
      * An operator wants the server empty, until they say otherwise.
@@ -278,22 +279,22 @@ public sealed interface ServerState {
             Optional<LeaseTerms> terms) {
 
         /** Whether a process of this boot, whose leases have these terms, may live as it. */
-        public boolean admits(String boot, LeaseTerms own) {
-            return bootId.equals(boot) && covers(own);
+        public boolean admits(String nodeBootId, LeaseTerms nodeTerms) {
+            return bootId.equals(nodeBootId) && covers(nodeTerms);
         }
 
         /** Whether it is waited for long enough when its leases have these terms. */
-        boolean covers(LeaseTerms own) {
-            return terms.filter(known -> known.proofWait().compareTo(own.proofWait()) >= 0)
+        boolean covers(LeaseTerms nodeTerms) {
+            return terms.filter(recorded -> recorded.expiryWait().compareTo(nodeTerms.expiryWait()) >= 0)
                     .isPresent();
         }
 
-        Server withMemory(int changedMiB) {
-            return new Server(name, incarnation, bootId, changedMiB, terms);
+        Server withMemory(int newMemoryMiB) {
+            return new Server(name, incarnation, bootId, newMemoryMiB, terms);
         }
 
-        Server with(LeaseTerms told) {
-            return new Server(name, incarnation, bootId, memoryMiB, Optional.of(told));
+        Server with(LeaseTerms reported) {
+            return new Server(name, incarnation, bootId, memoryMiB, Optional.of(reported));
         }
     }
 

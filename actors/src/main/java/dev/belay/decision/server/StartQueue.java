@@ -1,6 +1,6 @@
 package dev.belay.decision.server;
 
-import dev.belay.decision.Turn;
+import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction.StartReplica;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
@@ -19,29 +19,29 @@ import java.util.Map;
  * when it is dequeued (safety.md 11). Losing an order, for example in a crash, is harmless because
  * the VM's entity resends it until it gets a reply.
  *
- * @param atOnce the number of concurrent starts
- * @param begun each VM's latest start, which occupies a slot until it finishes
+ * @param concurrency the number of concurrent starts
+ * @param dispatched each VM's latest start, which occupies a slot until it finishes
  * @param waiting the queued orders, next one first
  */
-public record StartQueue(int atOnce, List<Begun> begun, List<StartReplica> waiting) {
+public record StartQueue(int concurrency, List<DispatchedStart> dispatched, List<StartReplica> waiting) {
     /**
      * A start that takes longer is not CPU-bound but blocked, for example on a disk lock, and must
      * not hold up the others.
      */
-    static final Duration COUNTS = Duration.ofSeconds(2);
+    static final Duration SLOT_TIMEOUT = Duration.ofSeconds(2);
 
     /**
-     * @param until when this start releases its slot
+     * @param slotExpiresAt when this start releases its slot
      */
-    public record Begun(RunRight right, int priority, Duration until) {}
+    public record DispatchedStart(RunRight runRight, int priority, Duration slotExpiresAt) {}
 
     public StartQueue {
-        begun = List.copyOf(begun);
+        dispatched = List.copyOf(dispatched);
         waiting = List.copyOf(waiting);
     }
 
-    public static StartQueue of(int atOnce) {
-        return new StartQueue(atOnce, List.of(), List.of());
+    public static StartQueue of(int concurrency) {
+        return new StartQueue(concurrency, List.of(), List.of());
     }
 
     /**
@@ -49,93 +49,93 @@ public record StartQueue(int atOnce, List<Begun> begun, List<StartReplica> waiti
      *
      * @param now monotonic time
      */
-    public Turn<StartQueue, StartReplica> asked(StartReplica order, Duration now) {
-        var right = order.right();
-        if (begun.stream().anyMatch(one -> one.right().equals(right))) {
-            return Turn.of(this, order);
+    public Transition<StartQueue, StartReplica> enqueue(StartReplica command, Duration now) {
+        var runRight = command.runRight();
+        if (dispatched.stream().anyMatch(start -> start.runRight().equals(runRight))) {
+            return Transition.of(this, command);
         }
-        var others = new ArrayList<StartReplica>();
-        var place = -1;
+        var queue = new ArrayList<StartReplica>();
+        var position = -1;
         for (var other : waiting) {
-            if (!other.right().vm().equals(right.vm())) {
-                if (place < 0 && priority(other) < priority(order)) {
-                    place = others.size();
+            if (!other.runRight().vm().equals(runRight.vm())) {
+                if (position < 0 && priority(other) < priority(command)) {
+                    position = queue.size();
                 }
-                others.add(other);
-            } else if (other.right().epoch().isAfter(right.epoch())) {
-                return Turn.of(this);
-            } else if (other.right().equals(right) && priority(other) == priority(order)) {
+                queue.add(other);
+            } else if (other.runRight().epoch().isAfter(runRight.epoch())) {
+                return Transition.of(this);
+            } else if (other.runRight().equals(runRight) && priority(other) == priority(command)) {
                 // A duplicate keeps its position.
-                place = others.size();
+                position = queue.size();
             }
         }
-        others.add(place < 0 ? others.size() : place, order);
-        return new StartQueue(atOnce, begun, others).look(now);
+        queue.add(position < 0 ? queue.size() : position, command);
+        return new StartQueue(concurrency, dispatched, queue).dispatch(now);
     }
 
     /** Marks a start as finished: the VM is running, failed to start, or has exited. */
-    public Turn<StartQueue, StartReplica> over(RunRight right, Duration now) {
+    public Transition<StartQueue, StartReplica> finish(RunRight runRight, Duration now) {
         return new StartQueue(
-                        atOnce,
-                        begun.stream()
-                                .map(one ->
-                                        one.right().equals(right)
-                                                ? new Begun(right, one.priority(), now)
-                                                : one)
+                        concurrency,
+                        dispatched.stream()
+                                .map(start ->
+                                        start.runRight().equals(runRight)
+                                                ? new DispatchedStart(runRight, start.priority(), now)
+                                                : start)
                                 .toList(),
                         waiting)
-                .look(now);
+                .dispatch(now);
     }
 
     /** Cancels the VM's starts for this epoch and older ones. */
-    public Turn<StartQueue, StartReplica> withdrawn(RunRight right, Duration now) {
+    public Transition<StartQueue, StartReplica> cancel(RunRight runRight, Duration now) {
         return new StartQueue(
-                        atOnce,
-                        begun.stream().filter(one -> !isUpTo(one.right(), right)).toList(),
-                        waiting.stream().filter(one -> !isUpTo(one.right(), right)).toList())
-                .look(now);
+                        concurrency,
+                        dispatched.stream().filter(start -> !isSameOrOlder(start.runRight(), runRight)).toList(),
+                        waiting.stream().filter(start -> !isSameOrOlder(start.runRight(), runRight)).toList())
+                .dispatch(now);
     }
 
-    private static boolean isUpTo(RunRight one, RunRight right) {
-        return one.vm().equals(right.vm()) && !one.epoch().isAfter(right.epoch());
+    private static boolean isSameOrOlder(RunRight runRight, RunRight limit) {
+        return runRight.vm().equals(limit.vm()) && !runRight.epoch().isAfter(limit.epoch());
     }
 
     /** Starts every queued VM for which a slot is free. */
-    public Turn<StartQueue, StartReplica> look(Duration now) {
-        var started = new ArrayList<>(begun);
-        var left = new ArrayList<StartReplica>();
-        var next = new ArrayList<StartReplica>();
-        for (var order : waiting) {
-            if (mayStart(order, started, now)) {
-                started.removeIf(one -> one.right().vm().equals(order.right().vm()));
-                started.add(new Begun(order.right(), priority(order), now.plus(COUNTS)));
-                next.add(order);
+    public Transition<StartQueue, StartReplica> dispatch(Duration now) {
+        var started = new ArrayList<>(dispatched);
+        var stillWaiting = new ArrayList<StartReplica>();
+        var toStart = new ArrayList<StartReplica>();
+        for (var command : waiting) {
+            if (mayStart(command, started, now)) {
+                started.removeIf(start -> start.runRight().vm().equals(command.runRight().vm()));
+                started.add(new DispatchedStart(command.runRight(), priority(command), now.plus(SLOT_TIMEOUT)));
+                toStart.add(command);
             } else {
-                left.add(order);
+                stillWaiting.add(command);
             }
         }
-        return new Turn<>(new StartQueue(atOnce, started, left), next);
+        return new Transition<>(new StartQueue(concurrency, started, stillWaiting), toStart);
     }
 
     /**
      * Lower-priority starts that are already in progress do not delay a more important VM, unless
      * the server would be overloaded.
      */
-    private boolean mayStart(StartReplica order, List<Begun> started, Duration now) {
-        var counted = started.stream().filter(one -> one.until().compareTo(now) > 0).toList();
-        return counted.size() < 2 * atOnce
-                && counted.stream().filter(one -> one.priority() >= priority(order)).count()
-                        < atOnce;
+    private boolean mayStart(StartReplica command, List<DispatchedStart> started, Duration now) {
+        var activeStarts = started.stream().filter(start -> start.slotExpiresAt().compareTo(now) > 0).toList();
+        return activeStarts.size() < 2 * concurrency
+                && activeStarts.stream().filter(start -> start.priority() >= priority(command)).count()
+                        < concurrency;
     }
 
-    private static int priority(StartReplica order) {
-        return order.spec().priority();
+    private static int priority(StartReplica command) {
+        return command.spec().priority();
     }
 
     /** The 1-based queue position of each waiting VM. */
-    public Map<VmName, Integer> places() {
-        var places = new HashMap<VmName, Integer>();
-        waiting.forEach(order -> places.put(order.right().vm(), places.size() + 1));
-        return places;
+    public Map<VmName, Integer> positions() {
+        var positions = new HashMap<VmName, Integer>();
+        waiting.forEach(command -> positions.put(command.runRight().vm(), positions.size() + 1));
+        return positions;
     }
 }

@@ -8,15 +8,15 @@ import java.util.Optional;
  *
  * @param health failed: nobody is heard through it. Degraded: the gateway is not, and it may be the
  *     gateway's fault
- * @param why in words; empty when it is healthy
- * @param used guests are on this bridge, or were led away from it
- * @param heard its gateway answers
- * @param obstacle why no guest may be led around here, from this bridge or through it; in words
+ * @param reason in words; empty when it is healthy
+ * @param hasGuests guests are on this bridge, or were led away from it
+ * @param gatewayReachable its gateway answers
+ * @param failoverBlocker why no guest may be led around here, from this bridge or through it; in words
  */
 public record Uplink(
         String bridge,
         Health health,
-        String why,
-        boolean used,
-        boolean heard,
-        Optional<String> obstacle) {}
+        String reason,
+        boolean hasGuests,
+        boolean gatewayReachable,
+        Optional<String> failoverBlocker) {}

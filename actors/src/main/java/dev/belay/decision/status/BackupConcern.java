@@ -1,7 +1,7 @@
 package dev.belay.decision.status;
 
 import dev.belay.decision.backup.BackupPlan;
-import dev.belay.decision.backup.BackupPlan.BackupTry;
+import dev.belay.decision.backup.BackupPlan.BackupAttempt;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
 import dev.belay.model.VmName;
@@ -21,54 +21,54 @@ final class BackupConcern {
     /**
      * @param conditions of all VMs that exist
      */
-    static Concern of(BackupPlan plan, Map<VmName, Condition> conditions) {
+    static Concern of(BackupPlan plan, Map<VmName, VmCondition> conditions) {
         var vm = plan.vm();
         var condition = Optional.ofNullable(conditions.get(vm));
-        var end = "remove its backup schedule: belay vm backup %s --every never".formatted(vm);
+        var removeScheduleHint = "remove its backup schedule: belay vm backup %s --every never".formatted(vm);
         if (condition.isEmpty()) {
-            return missed(plan, "The VM no longer exists.", "Restore it, or %s".formatted(end));
+            return overdueConcern(plan, "The VM no longer exists.", "Restore it, or %s".formatted(removeScheduleHint));
         }
-        if (!condition.get().isUp() && plan.failed().isEmpty()) {
-            return missed(
+        if (!condition.get().isUp() && plan.lastFailure().isEmpty()) {
+            return overdueConcern(
                     plan,
                     "The VM is not running, and no server can provide its disks.",
-                    "Find the cause with belay vm show %s, or %s".formatted(vm, end));
+                    "Find the cause with belay vm show %s, or %s".formatted(vm, removeScheduleHint));
         }
-        return plan.failed()
-                .map(tried -> failed(plan, tried))
+        return plan.lastFailure()
+                .map(attempt -> failureConcern(plan, attempt))
                 .orElseGet(() ->
-                        missed(
+                        overdueConcern(
                                 plan,
                                 "The backup was due more than %d hours ago. Backups run one at a time, and not while a VM is syncing."
                                         .formatted(BackupPlan.MISSED_AFTER.toHours()),
                                 "Check how long the other backups take: belay vm backups"));
     }
 
-    private static Concern failed(BackupPlan plan, BackupTry tried) {
+    private static Concern failureConcern(BackupPlan plan, BackupAttempt attempt) {
         return concern(
                 plan,
-                Optional.of(tried.ended()),
+                Optional.of(attempt.endedAt()),
                 "The last backup of %s failed".formatted(plan.vm()),
-                tried.remark() + (tried.remark().endsWith(".") ? "" : "."),
+                attempt.detail() + (attempt.detail().endsWith(".") ? "" : "."),
                 "Fix the cause. Belay retries automatically. To see the next attempt: belay vm backups");
     }
 
-    private static Concern missed(BackupPlan plan, String why, String todo) {
+    private static Concern overdueConcern(BackupPlan plan, String explanation, String remedy) {
         return concern(
                 plan,
                 Optional.empty(),
                 "The backup of %s is overdue".formatted(plan.vm()),
-                why,
-                todo);
+                explanation,
+                remedy);
     }
 
     private static Concern concern(
-            BackupPlan plan, Optional<Instant> since, String title, String why, String todo) {
-        var newest =
-                plan.saved()
-                        .map(last ->
+            BackupPlan plan, Optional<Instant> since, String title, String explanation, String remedy) {
+        var latestBackupText =
+                plan.lastSuccess()
+                        .map(attempt ->
                                 "The latest complete backup is from %s."
-                                        .formatted(last.began().truncatedTo(ChronoUnit.SECONDS)))
+                                        .formatted(attempt.startedAt().truncatedTo(ChronoUnit.SECONDS)))
                         .orElse("This schedule has not produced a backup yet.");
         return new Concern(
                 "backup/" + plan.vm(),
@@ -76,8 +76,8 @@ final class BackupConcern {
                 Urgency.SOON,
                 since,
                 title,
-                why + " " + newest,
-                todo,
+                explanation + " " + latestBackupText,
+                remedy,
                 List.of(),
                 List.of());
     }

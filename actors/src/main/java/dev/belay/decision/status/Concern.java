@@ -1,5 +1,6 @@
 package dev.belay.decision.status;
 
+import dev.belay.model.WireName;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.time.Instant;
@@ -12,10 +13,10 @@ import java.util.Optional;
  * @param id names it as long as it lasts: {@code server/alpha}, say
  * @param since when it began, where that is known
  * @param title what is so, in a few words
- * @param why what is behind it, and what Belay does about it; sentences
- * @param todo what somebody should do; empty: nothing
- * @param down VMs that should run, and do not for certain, because of it
- * @param unprotected VMs that run, and whose next failure is not covered because of it
+ * @param explanation what is behind it, and what Belay does about it; sentences
+ * @param remedy what somebody should do; empty: nothing
+ * @param downVms VMs that should run, and do not for certain, because of it
+ * @param unprotectedVms VMs that run, and whose next failure is not covered because of it
  */
 public record Concern(
         String id,
@@ -23,10 +24,10 @@ public record Concern(
         Urgency urgency,
         Optional<Instant> since,
         String title,
-        String why,
-        String todo,
-        List<VmName> down,
-        List<VmName> unprotected) {
+        @WireName("why") String explanation,
+        @WireName("todo") String remedy,
+        @WireName("down") List<VmName> downVms,
+        @WireName("unprotected") List<VmName> unprotectedVms) {
     /** What it is about. */
     public enum Kind {
         VOTES,
@@ -55,14 +56,14 @@ public record Concern(
     }
 
     public Concern {
-        down = List.copyOf(down);
-        unprotected = List.copyOf(unprotected);
+        downVms = List.copyOf(downVms);
+        unprotectedVms = List.copyOf(unprotectedVms);
     }
 
     /** Returns a problem that needs attention but affects no VM. */
-    public static Concern notice(String id, Kind kind, String title, String why, String todo) {
+    public static Concern notice(String id, Kind kind, String title, String explanation, String remedy) {
         return new Concern(
-                id, kind, Urgency.SOON, Optional.empty(), title, why, todo, List.of(), List.of());
+                id, kind, Urgency.SOON, Optional.empty(), title, explanation, remedy, List.of(), List.of());
     }
 
     /** Returns the ID of the problem that a verification found the VM's copies to differ. */
@@ -70,7 +71,7 @@ public record Concern(
         return "copies/" + vm;
     }
 
-    public boolean needsSomebody() {
+    public boolean needsAttention() {
         return urgency != Urgency.NONE;
     }
 

@@ -29,92 +29,92 @@ final class Concerns {
     /**
      * @param conditions of the VMs that are seen
      */
-    static List<Concern> of(ObservedCluster seen, Map<VmName, Condition> conditions) {
-        var view = seen.view();
-        var hurt =
-                seen.vms().stream()
-                        .filter(vm -> isHurt(conditions.getOrDefault(name(vm), Condition.OFF)))
+    static List<Concern> of(ObservedCluster cluster, Map<VmName, VmCondition> conditions) {
+        var view = cluster.view();
+        var impairedVms =
+                cluster.vms().stream()
+                        .filter(vm -> isImpaired(conditions.getOrDefault(name(vm), VmCondition.OFF)))
                         .toList();
-        var explained = new HashSet<VmName>();
-        var found = new ArrayList<Concern>();
-        for (var cause : causes(seen)) {
-            var its = cause.hurt(hurt, view);
-            its.forEach(vm -> explained.add(name(vm)));
-            found.add(cause.with(its, conditions, view));
+        var explainedVms = new HashSet<VmName>();
+        var concerns = new ArrayList<Concern>();
+        for (var cause : causes(cluster)) {
+            var affectedVms = cause.affectedVms(impairedVms, view);
+            affectedVms.forEach(vm -> explainedVms.add(name(vm)));
+            concerns.add(cause.toConcern(affectedVms, conditions, view));
         }
-        var others = hurt.stream().filter(vm -> !explained.contains(name(vm))).toList();
-        found.addAll(VmConcerns.of(others, conditions, view));
-        seen.badBackups().forEach(plan -> found.add(BackupConcern.of(plan, conditions)));
-        found.addAll(seen.notices());
-        found.addAll(VmConcerns.edits(seen.vms(), view));
-        Spread.concern(seen).ifPresent(found::add);
-        seen.vms().stream()
-                .filter(vm -> conditions.get(name(vm)) == Condition.STOPPING)
-                .forEach(vm -> found.add(VmConcerns.stopping(vm, view)));
-        return found.stream().sorted(WORST_FIRST).toList();
+        var unexplainedVms = impairedVms.stream().filter(vm -> !explainedVms.contains(name(vm))).toList();
+        concerns.addAll(VmConcerns.of(unexplainedVms, conditions, view));
+        cluster.failingBackups().forEach(plan -> concerns.add(BackupConcern.of(plan, conditions)));
+        concerns.addAll(cluster.notices());
+        concerns.addAll(VmConcerns.libvirtEditConcerns(cluster.vms(), view));
+        RebalancePlanner.antiAffinityConcern(cluster).ifPresent(concerns::add);
+        cluster.vms().stream()
+                .filter(vm -> conditions.get(name(vm)) == VmCondition.STOPPING)
+                .forEach(vm -> concerns.add(VmConcerns.shutdownConcern(vm, view)));
+        return concerns.stream().sorted(WORST_FIRST).toList();
     }
 
-    private static boolean isHurt(Condition condition) {
-        return condition.isWanted() && condition != Condition.PROTECTED;
+    private static boolean isImpaired(VmCondition condition) {
+        return condition.isWanted() && condition != VmCondition.PROTECTED;
     }
 
     private static VmName name(Present vm) {
         return vm.vm().spec().name();
     }
 
-    private static List<Cause> causes(ObservedCluster seen) {
-        var causes = new ArrayList<Cause>();
-        votes(seen).ifPresent(causes::add);
-        seen.view()
-                .disarming()
-                .map(why ->
-                        new Cause(
+    private static List<RootCause> causes(ObservedCluster cluster) {
+        var causes = new ArrayList<RootCause>();
+        quorumLossCause(cluster).ifPresent(causes::add);
+        cluster.view()
+                .disarmPeriod()
+                .map(period ->
+                        new RootCause(
                                 Kind.DISARMED,
                                 "cluster",
                                 Urgency.NONE,
-                                Optional.of(why.at()),
+                                Optional.of(period.at()),
                                 "Automatic failover is disarmed",
                                 "Disarmed until %s by %s: %s. Belay will not fence servers or restart their VMs elsewhere."
-                                        .formatted(why.until(), why.by(), why.reason()),
+                                        .formatted(period.until(), period.requestedBy(), period.reason()),
                                 "When you are done, run: belay arm",
-                                ClusterView::armed,
+                                ClusterView::asArmed,
                                 Optional.empty()))
                 .ifPresent(causes::add);
-        seen.nodes().forEach(node -> causes.addAll(NodeConcerns.of(node, seen.view())));
-        openToAll(seen).ifPresent(causes::add);
+        cluster.nodes().forEach(node -> causes.addAll(NodeConcerns.of(node, cluster.view())));
+        anonymousAccessCause(cluster).ifPresent(causes::add);
         return causes;
     }
 
     /** A risk that somebody took, and no failure. */
-    private static Optional<Cause> openToAll(ObservedCluster seen) {
-        var open =
-                seen.nodes().stream()
-                        .filter(ObservedNode::isOpenToAll)
+    private static Optional<RootCause> anonymousAccessCause(ObservedCluster cluster) {
+        var openNodes =
+                cluster.nodes().stream()
+                        .filter(ObservedNode::allowsAnonymousAccess)
                         .map(node -> node.name().value())
                         .toList();
-        return open.isEmpty()
+        return openNodes.isEmpty()
                 ? Optional.empty()
                 : Optional.of(
-                        new Cause(
+                        new RootCause(
                                 Kind.ACCESS,
                                 "cluster",
                                 Urgency.NONE,
                                 Optional.empty(),
                                 "The API does not require authentication",
                                 "Anyone who can reach the API (on %s) can stop or delete any VM without a token."
-                                        .formatted(String.join(", ", open)),
+                                        .formatted(String.join(", ", openNodes)),
                                 "Create a user with belay user add, or set belay.http.token-file.",
                                 view -> view,
                                 Optional.empty()));
     }
 
-    private static Optional<Cause> votes(ObservedCluster seen) {
-        var votes = seen.view().votes();
-        if (seen.isCurrent() && votes.areEnough()) {
+    private static Optional<RootCause> quorumLossCause(ObservedCluster cluster) {
+        var quorum = cluster.view().votes();
+        if (cluster.isCurrent() && quorum.hasQuorum()) {
             return Optional.empty();
         }
         return Optional.of(
-                new Cause(
+                new RootCause(
                         Kind.VOTES,
                         "cluster",
                         Urgency.NOW,

@@ -1,6 +1,7 @@
 package dev.belay.decision.status;
 
-import dev.belay.decision.status.Fate.Outcome;
+import dev.belay.model.WireName;
+import dev.belay.decision.status.VmForecast.Outcome;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.util.List;
@@ -9,73 +10,73 @@ import java.util.function.Predicate;
 /**
  * What would happen if a node died now.
  *
- * @param inShort the same in a few words that go on from "if it fails"
- * @param why what it rests on; sentences
- * @param fates of the VMs that it would touch, in the order in which they find room
+ * @param shortSummary the same in a few words that go on from "if it fails"
+ * @param explanation what it rests on; sentences
+ * @param vmForecasts of the VMs that it would touch, in the order in which they find room
  */
 public record Forecast(
-        ServerName server, String sentence, String inShort, String why, List<Fate> fates) {
-    private static final String UNTOUCHED = "no VM downtime";
+        ServerName server, @WireName("sentence") String summary, @WireName("inShort") String shortSummary, @WireName("why") String explanation, @WireName("fates") List<VmForecast> vmForecasts) {
+    private static final String NO_DOWNTIME = "no VM downtime";
 
     public Forecast {
-        fates = List.copyOf(fates);
+        vmForecasts = List.copyOf(vmForecasts);
     }
 
     /**
      * The same for somebody who sees some VMs only. All others take part in it, and the room that
      * they need.
      */
-    public Forecast only(Predicate<VmName> theirs) {
-        var seen = fates.stream().filter(fate -> theirs.test(fate.vm())).toList();
-        boolean isOfVms = !fates.isEmpty() && fates.getFirst().outcome() != Outcome.STANDS_STILL;
-        return isOfVms ? of(server, seen) : new Forecast(server, sentence, inShort, why, seen);
+    public Forecast restrictedTo(Predicate<VmName> isVisible) {
+        var visible = vmForecasts.stream().filter(forecast -> isVisible.test(forecast.vm())).toList();
+        boolean summaryDependsOnVms = !vmForecasts.isEmpty() && vmForecasts.getFirst().outcome() != Outcome.STANDS_STILL;
+        return summaryDependsOnVms ? of(server, visible) : new Forecast(server, summary, shortSummary, explanation, visible);
     }
 
-    static Forecast lostAlready(ServerName server, String explanation) {
+    static Forecast alreadyDown(ServerName server, String explanation) {
         return new Forecast(
                 server, server + " is already down", "already down", explanation, List.of());
     }
 
-    static Forecast standstill(ServerName server, String why, List<Fate> fates) {
+    static Forecast quorumLost(ServerName server, String explanation, List<VmForecast> vmForecasts) {
         return new Forecast(
                 server,
                 "If %s fails now, all VMs pause".formatted(server),
                 "all VMs pause",
-                why,
-                fates);
+                explanation,
+                vmForecasts);
     }
 
-    static Forecast of(ServerName server, List<Fate> fates) {
-        var down = with(Outcome.STAYS_DOWN, fates);
-        long boots = with(Outcome.BOOTS, fates).size();
+    static Forecast of(ServerName server, List<VmForecast> vmForecasts) {
+        var downVms = vmsWithOutcome(Outcome.STAYS_DOWN, vmForecasts);
+        long restartCount = vmsWithOutcome(Outcome.BOOTS, vmForecasts).size();
         return new Forecast(
                 server,
                 "If %s fails now, %s"
                         .formatted(
                                 server,
-                                down.isEmpty()
+                                downVms.isEmpty()
                                         ? "all VMs keep running or recover"
-                                        : Phrase.list(down)
-                                                + (down.size() == 1 ? " stays" : " stay")
+                                        : Phrases.list(downVms)
+                                                + (downVms.size() == 1 ? " stays" : " stay")
                                                 + " down"),
-                inShort(down.size(), boots),
+                shortSummary(downVms.size(), restartCount),
                 "%s This is only a prediction, based on the current cluster state."
                         .formatted(
-                                boots == 0
+                                restartCount == 0
                                         ? "No VMs would restart."
-                                        : Phrase.count(boots, "VM")
+                                        : Phrases.count(restartCount, "VM")
                                                 + " would restart on another server."),
-                fates);
+                vmForecasts);
     }
 
-    private static String inShort(long down, long boots) {
-        if (down > 0) {
-            return Phrase.count(down, "VM") + (down == 1 ? " stays" : " stay") + " down";
+    private static String shortSummary(long downCount, long restartCount) {
+        if (downCount > 0) {
+            return Phrases.count(downCount, "VM") + (downCount == 1 ? " stays" : " stay") + " down";
         }
-        return boots == 0 ? UNTOUCHED : Phrase.count(boots, "VM") + " would restart";
+        return restartCount == 0 ? NO_DOWNTIME : Phrases.count(restartCount, "VM") + " would restart";
     }
 
-    private static List<VmName> with(Outcome outcome, List<Fate> fates) {
-        return fates.stream().filter(fate -> fate.outcome() == outcome).map(Fate::vm).toList();
+    private static List<VmName> vmsWithOutcome(Outcome outcome, List<VmForecast> vmForecasts) {
+        return vmForecasts.stream().filter(forecast -> forecast.outcome() == outcome).map(VmForecast::vm).toList();
     }
 }

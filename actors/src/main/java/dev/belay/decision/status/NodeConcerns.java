@@ -19,149 +19,149 @@ import java.util.stream.Collectors;
 /** What is not as it should be with one server or witness. */
 final class NodeConcerns {
     private final ObservedNode node;
-    private final List<Cause> found = new ArrayList<>();
+    private final List<RootCause> causes = new ArrayList<>();
 
     private NodeConcerns(ObservedNode node) {
         this.node = node;
     }
 
-    static List<Cause> of(ObservedNode node, ClusterView view) {
+    static List<RootCause> of(ObservedNode node, ClusterView view) {
         var concerns = new NodeConcerns(node);
-        concerns.standing(view);
-        node.sickParts().forEach(concerns::sick);
-        concerns.rest();
-        return concerns.found;
+        concerns.checkStatus(view);
+        node.unhealthyComponents().forEach(concerns::addComponentCause);
+        concerns.checkOtherProblems();
+        return concerns.causes;
     }
 
     private void add(
-            Kind kind, String about, Urgency urgency, String title, String why, String todo) {
-        found.add(
-                new Cause(
+            Kind kind, String subject, Urgency urgency, String title, String explanation, String remedy) {
+        causes.add(
+                new RootCause(
                         kind,
-                        about,
+                        subject,
                         urgency,
                         Optional.empty(),
                         title,
-                        why,
-                        todo,
+                        explanation,
+                        remedy,
                         view -> view,
                         Optional.empty()));
     }
 
-    private void standing(ClusterView view) {
+    private void checkStatus(ClusterView view) {
         var name = node.name();
         if (!node.isServer()) {
-            if (node.standing() != ObservedNode.Standing.UP) {
-                stands(
+            if (node.status() != ObservedNode.Status.UP) {
+                addStatusCause(
                         Kind.WITNESS,
                         Urgency.SOON,
                         name.value().equals("witness")
                                 ? "The witness is not responding"
                                 : "Witness %s is not responding",
                         "Restart the witness or fix its network connection.",
-                        seen -> seen.with(seen.votes().with(name, true)));
+                        currentView -> currentView.with(currentView.votes().withResponding(name, true)));
             }
             return;
         }
-        switch (node.standing()) {
+        switch (node.status()) {
             case UP -> {}
             case QUARANTINED ->
-                    stands(
+                    addStatusCause(
                             Urgency.SOON,
                             "Server %s is quarantined",
                             "Find out why the server keeps failing. Then release it from quarantine: belay server release "
                                     + name,
-                            seen -> changed(seen, ServerView::released));
+                            currentView -> withServerChanged(currentView, ServerView::withoutQuarantine));
             case MAINTENANCE ->
-                    stands(
+                    addStatusCause(
                             Urgency.NONE,
                             "Server %s is in maintenance mode",
                             "When you are done, run: belay server activate " + name,
-                            seen ->
-                                    changed(
-                                            seen,
+                            currentView ->
+                                    withServerChanged(
+                                            currentView,
                                             server -> server.withMaintenance(Optional.empty())));
             case UNREACHABLE ->
-                    stands(
-                            view.disarming().isPresent() ? Urgency.NOW : Urgency.NONE,
+                    addStatusCause(
+                            view.disarmPeriod().isPresent() ? Urgency.NOW : Urgency.NONE,
                             "Server %s is not responding",
-                            view.disarming().isPresent()
+                            view.disarmPeriod().isPresent()
                                     ? "Bring the server back online, or allow its VMs to fail over: belay arm"
                                     : "",
-                            this::back);
+                            this::withNodeRecovered);
             case FROZEN ->
-                    stands(
+                    addStatusCause(
                             Urgency.NOW,
                             "Server %s is not responding, and neither are most other servers",
                             "Check the network and any other infrastructure that the servers share.",
-                            this::back);
+                            this::withNodeRecovered);
             case OUT_OF_REACH ->
-                    stands(
+                    addStatusCause(
                             Urgency.NOW,
                             "Server %s and its lockstep partner are unreachable",
                             "Bring either server back online.",
-                            this::back);
-            case FENCING -> stands(Urgency.NONE, "Server %s is down", "", this::back);
+                            this::withNodeRecovered);
+            case FENCING -> addStatusCause(Urgency.NONE, "Server %s is down", "", this::withNodeRecovered);
             case FENCED ->
-                    stands(
+                    addStatusCause(
                             Urgency.SOON,
                             "Server %s is down",
                             "Repair and start the server. It will rejoin automatically.",
-                            this::back);
+                            this::withNodeRecovered);
             case ABSENT ->
-                    stands(
+                    addStatusCause(
                             Urgency.SOON,
                             "Server %s has never joined the cluster",
                             "Start Belay on that server.",
-                            this::back);
+                            this::withNodeRecovered);
         }
     }
 
-    private ClusterView back(ClusterView seen) {
+    private ClusterView withNodeRecovered(ClusterView view) {
         // Whether there was room for all was asked without it.
-        return changed(seen, ServerView::back)
+        return withServerChanged(view, ServerView::asRecovered)
                 .with(Map.<dev.belay.model.VmName, ClusterView.Shortage>of())
-                .with(seen.votes().with(node.name(), true));
+                .with(view.votes().withResponding(node.name(), true));
     }
 
-    private ClusterView changed(ClusterView seen, UnaryOperator<ServerView> change) {
-        return seen.server(node.name()).map(server -> seen.with(change.apply(server))).orElse(seen);
+    private ClusterView withServerChanged(ClusterView view, UnaryOperator<ServerView> change) {
+        return view.server(node.name()).map(server -> view.with(change.apply(server))).orElse(view);
     }
 
-    private void stands(
-            Urgency urgency, String title, String todo, UnaryOperator<ClusterView> cured) {
-        stands(Kind.SERVER, urgency, title, todo, cured);
+    private void addStatusCause(
+            Urgency urgency, String titleTemplate, String remedy, UnaryOperator<ClusterView> simulateFix) {
+        addStatusCause(Kind.SERVER, urgency, titleTemplate, remedy, simulateFix);
     }
 
-    private void stands(
+    private void addStatusCause(
             Kind kind,
             Urgency urgency,
-            String title,
-            String todo,
-            UnaryOperator<ClusterView> cured) {
-        Optional<Instant> since = node.since();
-        found.add(
-                new Cause(
+            String titleTemplate,
+            String remedy,
+            UnaryOperator<ClusterView> simulateFix) {
+        Optional<Instant> since = node.statusSince();
+        causes.add(
+                new RootCause(
                         kind,
                         node.name().value(),
                         urgency,
                         since,
-                        title.formatted(node.name()),
+                        titleTemplate.formatted(node.name()),
                         node.explanation(),
-                        todo,
-                        cured,
+                        remedy,
+                        simulateFix,
                         Optional.of(node.name())
-                                .filter(_ -> node.isServer() && node.standing().isLost())));
+                                .filter(_ -> node.isServer() && node.status().isLost())));
     }
 
-    private void sick(Component part) {
+    private void addComponentCause(Component component) {
         add(
                 Kind.COMPONENT,
-                "%s/%s/%s".formatted(node.name(), part.kind(), part.name()),
+                "%s/%s/%s".formatted(node.name(), component.kind(), component.name()),
                 Urgency.SOON,
                 "Server %s has an unhealthy component".formatted(node.name()),
-                ServerExplanation.asSentence(ServerExplanation.sick(part)),
-                switch (part.kind()) {
+                ServerExplanation.asSentence(ServerExplanation.unhealthyReason(component)),
+                switch (component.kind()) {
                     case DISK ->
                             "Free up space if the disk is full, or else replace it. VMs migrate away automatically where possible.";
                     case DRIVE, MEMORY ->
@@ -173,25 +173,25 @@ final class NodeConcerns {
                 });
     }
 
-    private void rest() {
+    private void checkOtherProblems() {
         var name = node.name();
-        var unheard =
+        var unreachablePeers =
                 node.cutOffFrom().stream()
                         .map(ServerName::value)
                         // Each pair is told once.
                         .filter(other -> name.value().compareTo(other) < 0)
                         .collect(Collectors.joining(", "));
-        if (!unheard.isEmpty()) {
+        if (!unreachablePeers.isEmpty()) {
             add(
                     Kind.NETWORK,
                     name.value(),
                     Urgency.SOON,
-                    "%s and %s cannot reach each other".formatted(name, unheard),
+                    "%s and %s cannot reach each other".formatted(name, unreachablePeers),
                     "Other nodes can reach both.",
                     "Check the network between them.");
         }
-        node.clockAhead()
-                .ifPresent(ahead ->
+        node.clockOffset()
+                .ifPresent(offset ->
                         add(
                                 Kind.CLOCK,
                                 name.value(),
@@ -199,34 +199,34 @@ final class NodeConcerns {
                                 "Clock skew between %s and this node".formatted(name),
                                 "The remote clock is %d s %s."
                                         .formatted(
-                                                Math.round(ahead.abs().toMillis() / 1000.0),
-                                                ahead.isNegative() ? "behind" : "ahead"),
+                                                Math.round(offset.abs().toMillis() / 1000.0),
+                                                offset.isNegative() ? "behind" : "ahead"),
                                 "Synchronize the clocks with NTP."));
-        node.fenceAgentTrouble()
-                .ifPresent(why ->
+        node.fenceAgentProblem()
+                .ifPresent(explanation ->
                         add(
                                 Kind.FENCE_AGENT,
                                 name.value(),
                                 Urgency.SOON,
                                 "The fence agent for %s is not working".formatted(name),
-                                ServerExplanation.asSentence(why),
+                                ServerExplanation.asSentence(explanation),
                                 "Fix the fence agent. Until then, failover waits for the server's lease to expire."));
-        node.badDrill().ifPresent(this::drill);
+        node.failedDrill().ifPresent(this::addDrillCause);
     }
 
-    private void drill(DrillPlan.Held held) {
-        boolean isRefused = held.course() == DrillPlan.Course.REFUSED;
-        found.add(
-                new Cause(
+    private void addDrillCause(DrillPlan.LastDrill drill) {
+        boolean isRefused = drill.verdict() == DrillPlan.Verdict.REFUSED;
+        causes.add(
+                new RootCause(
                         Kind.DRILL,
                         node.name().value(),
                         Urgency.SOON,
-                        Optional.of(held.at()),
+                        Optional.of(drill.at()),
                         (isRefused
                                         ? "The drill on %s could not run"
                                         : "The last drill on %s did not go as predicted")
                                 .formatted(node.name()),
-                        ServerExplanation.asSentence(held.result()),
+                        ServerExplanation.asSentence(drill.result()),
                         (isRefused
                                         ? "Fix the cause, then run: belay drill %s"
                                         : "Review the timeline with belay vm failovers <name>. Fix the cause, then run: belay drill %s")

@@ -13,7 +13,7 @@ import java.util.Map;
  *
  * @param view as people need it: with votes and shortages
  * @param isCurrent whether the node follows the others; otherwise this is what it last knew
- * @param badBackups the plans whose last backup failed, or is missed
+ * @param failingBackups the plans whose last backup failed, or is missed
  * @param notices problems that affect no VM: failing alert channels, expiring tokens and
  *     certificates
  */
@@ -22,19 +22,19 @@ public record ObservedCluster(
         List<Present> vms,
         List<ObservedNode> nodes,
         boolean isCurrent,
-        List<BackupPlan> badBackups,
+        List<BackupPlan> failingBackups,
         List<Concern> notices) {
     public ObservedCluster {
         vms = List.copyOf(vms);
         notices = List.copyOf(notices);
         nodes = List.copyOf(nodes);
-        badBackups = List.copyOf(badBackups);
+        failingBackups = List.copyOf(failingBackups);
     }
 
     /** How each VM is. */
-    public Map<VmName, Condition> conditions() {
-        var found = new LinkedHashMap<VmName, Condition>();
-        vms.forEach(vm -> found.put(vm.vm().spec().name(), Condition.of(vm, view)));
-        return found;
+    public Map<VmName, VmCondition> conditions() {
+        var result = new LinkedHashMap<VmName, VmCondition>();
+        vms.forEach(vm -> result.put(vm.vm().spec().name(), VmCondition.of(vm, view)));
+        return result;
     }
 }

@@ -14,28 +14,28 @@ import java.util.Optional;
  * One node as the one that answers sees it.
  *
  * @param isServer otherwise it is a witness
- * @param standing where it stands, in one word
+ * @param status where it stands, in one word
  * @param state what the journal knows of it as a server
  * @param explanation where it stands, as sentences
  * @param cutOffFrom nodes that it does not hear, or that do not hear it, though others hear both
- * @param clockAhead as far as it matters; negative: behind
- * @param isOpenToAll whether its API answers anybody who reaches it
- * @param fenceAgentTrouble why its fence agent is of no use; empty: nothing is known against it
- * @param badDrill its last drill, if somebody has to look at what came of it
+ * @param clockOffset as far as it matters; negative: behind
+ * @param allowsAnonymousAccess whether its API answers anybody who reaches it
+ * @param fenceAgentProblem why its fence agent is of no use; empty: nothing is known against it
+ * @param failedDrill its last drill, if somebody has to look at what came of it
  */
 public record ObservedNode(
         ServerName name,
         boolean isServer,
-        Standing standing,
+        Status status,
         ServerState state,
         String explanation,
         List<ServerName> cutOffFrom,
-        Optional<Duration> clockAhead,
-        boolean isOpenToAll,
-        Optional<String> fenceAgentTrouble,
-        Optional<DrillPlan.Held> badDrill) {
+        Optional<Duration> clockOffset,
+        boolean allowsAnonymousAccess,
+        Optional<String> fenceAgentProblem,
+        Optional<DrillPlan.LastDrill> failedDrill) {
     /** The words of the API, in capitals. */
-    public enum Standing {
+    public enum Status {
         UP,
         QUARANTINED,
         MAINTENANCE,
@@ -59,24 +59,24 @@ public record ObservedNode(
         cutOffFrom = List.copyOf(cutOffFrom);
     }
 
-    public List<Component> sickParts() {
+    public List<Component> unhealthyComponents() {
         return ServerState.live(state).map(ServerState.Live::components).orElse(List.of()).stream()
                 .filter(Component::isSick)
                 .toList();
     }
 
     /** When it came to stand where it does, as far as the journal says. */
-    Optional<Instant> since() {
+    Optional<Instant> statusSince() {
         return switch (state) {
             case ServerState.Unknown _ -> Optional.empty();
             case ServerState.Live live -> live.maintenance().map(ServerState.Maintenance::since);
-            case ServerState.Doubted doubted -> first(doubted.evidence());
-            case ServerState.Fencing fencing -> first(fencing.evidence());
+            case ServerState.Suspect suspect -> earliestTime(suspect.evidence());
+            case ServerState.Fencing fencing -> earliestTime(fencing.evidence());
             case ServerState.Fenced fenced -> Optional.of(fenced.proof().at());
         };
     }
 
-    private static Optional<Instant> first(List<Evidence> evidence) {
+    private static Optional<Instant> earliestTime(List<Evidence> evidence) {
         return evidence.stream().map(Evidence::at).min(Instant::compareTo);
     }
 }

@@ -3,11 +3,11 @@ package dev.belay.decision.status;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
-import dev.belay.decision.vm.fit.StartProofs;
+import dev.belay.decision.vm.fit.StartReadiness;
 import dev.belay.decision.vm.life.VmRecovery;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.BackingOff;
-import dev.belay.decision.vm.state.VmState.Copying;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
@@ -19,7 +19,7 @@ import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.decision.vm.words.Explanation;
+import dev.belay.decision.vm.words.VmExplanation;
 import dev.belay.model.VmName;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -33,42 +33,42 @@ final class VmConcerns {
     private VmConcerns() {}
 
     static List<Concern> of(
-            List<Present> vms, Map<VmName, Condition> conditions, ClusterView view) {
-        var alike = new LinkedHashMap<String, List<Present>>();
+            List<Present> vms, Map<VmName, VmCondition> conditions, ClusterView view) {
+        var vmsByExplanation = new LinkedHashMap<String, List<Present>>();
         for (var vm : vms) {
-            alike.computeIfAbsent(Explanation.of(vm, view), _ -> new ArrayList<>()).add(vm);
+            vmsByExplanation.computeIfAbsent(VmExplanation.of(vm, view), _ -> new ArrayList<>()).add(vm);
         }
-        return alike.entrySet().stream()
+        return vmsByExplanation.entrySet().stream()
                 .map(entry -> concern(entry.getKey(), entry.getValue(), conditions))
                 .toList();
     }
 
     private static Concern concern(
-            String why, List<Present> vms, Map<VmName, Condition> conditions) {
-        var first = vms.getFirst();
+            String explanation, List<Present> vms, Map<VmName, VmCondition> conditions) {
+        var firstVm = vms.getFirst();
         var names = vms.stream().map(vm -> vm.vm().spec().name()).toList();
-        var condition = conditions.getOrDefault(names.getFirst(), Condition.OFF);
-        var urgency = urgency(first);
+        var condition = conditions.getOrDefault(names.getFirst(), VmCondition.OFF);
+        var urgency = urgency(firstVm);
         return new Concern(
                 "vm/" + names.getFirst(),
                 Kind.VM,
                 urgency,
-                first.vm().trouble().map(Vm.Trouble::since),
-                "%s %s %s".formatted(Phrase.list(names), Phrase.are(names), inWords(condition)),
-                why,
+                firstVm.vm().problem().map(Vm.Problem::since),
+                "%s %s %s".formatted(Phrases.list(names), Phrases.isOrAre(names), describe(condition)),
+                explanation,
                 urgency == Urgency.NONE
                         ? ""
                         : "Check the VM's events: belay events " + names.getFirst(),
-                Cause.names(vms, conditions, true),
-                Cause.names(vms, conditions, false));
+                RootCause.vmNames(vms, conditions, true),
+                RootCause.vmNames(vms, conditions, false));
     }
 
     /** Reports definitions that were edited in libvirt. */
-    static List<Concern> edits(Collection<Present> vms, ClusterView view) {
+    static List<Concern> libvirtEditConcerns(Collection<Present> vms, ClusterView view) {
         return vms.stream()
                 .map(vm -> vm.vm().spec())
                 .flatMap(spec ->
-                        StartProofs.notice(spec, view).stream()
+                        StartReadiness.notice(spec, view).stream()
                                 .map(edit ->
                                         Concern.notice(
                                                 "libvirt/" + spec.name(),
@@ -79,7 +79,7 @@ final class VmConcerns {
                 .toList();
     }
 
-    static Concern stopping(Present vm, ClusterView view) {
+    static Concern shutdownConcern(Present vm, ClusterView view) {
         var name = vm.vm().spec().name();
         return new Concern(
                 "stopping/" + name,
@@ -87,13 +87,13 @@ final class VmConcerns {
                 Urgency.NONE,
                 Optional.empty(),
                 name + " is shutting down",
-                Explanation.of(vm, view),
+                VmExplanation.of(vm, view),
                 "",
                 List.of(),
                 List.of());
     }
 
-    static String inWords(Condition condition) {
+    static String describe(VmCondition condition) {
         return switch (condition) {
             case OFF -> "off";
             case STOPPING -> "shutting down";
@@ -111,7 +111,7 @@ final class VmConcerns {
         var vm = state.vm();
         return switch (state) {
             case Waiting s -> s.refusals().isEmpty() ? Urgency.NONE : Urgency.NOW;
-            case BackingOff _ -> vm.failures() > VmRecovery.TRIES_HERE ? Urgency.NOW : Urgency.NONE;
+            case BackingOff _ -> vm.failures() > VmRecovery.MAX_FAILURES_PER_SERVER ? Urgency.NOW : Urgency.NONE;
             case Placing _,
                     Starting _,
                     Stopping _,
@@ -119,13 +119,13 @@ final class VmConcerns {
                     FailingOver _,
                     GoingSolo _,
                     Pairing _,
-                    Copying _ ->
-                    vm.trouble().isPresent() ? Urgency.SOON : Urgency.NONE;
+                    Syncing _ ->
+                    vm.problem().isPresent() ? Urgency.SOON : Urgency.NONE;
             // Whoever gave it a local disk wants it so.
-            case Running _ when vm.spec().isPinned() && vm.trouble().isEmpty() -> Urgency.NONE;
-            case Running _ when vm.wantsSecond() && vm.pursuit().refusals().isEmpty() ->
-                    vm.trouble().isPresent() ? Urgency.SOON : Urgency.NONE;
-            case Running _, Lockstep _ when vm.isGrowing() && vm.trouble().isEmpty() ->
+            case Running _ when vm.spec().isPinned() && vm.problem().isEmpty() -> Urgency.NONE;
+            case Running _ when vm.needsSecondServer() && vm.secondarySearch().refusals().isEmpty() ->
+                    vm.problem().isPresent() ? Urgency.SOON : Urgency.NONE;
+            case Running _, Lockstep _ when vm.isGrowing() && vm.problem().isEmpty() ->
                     Urgency.NONE;
             case Running _, Lockstep _ -> Urgency.SOON;
         };

@@ -10,18 +10,18 @@ import org.junit.jupiter.api.Test;
 
 class RevokedSessionsTest {
     @Test
-    void aFullListStillCoversEveryRevokedSessionButNoNewOne() {
+    void overflowKeepsOldSessionsRevokedAndAllowsNewSessions() {
         var random = new Random(1);
-        var all = new ArrayList<TokenSession>();
+        var sessions = new ArrayList<TokenSession>();
         var revoked = RevokedSessions.NONE;
         for (int i = 0; i < 2 * RevokedSessions.CAPACITY; i++) {
-            all.add(new TokenSession("s" + i, Instant.ofEpochSecond(random.nextInt(1, 100))));
-            revoked = revoked.with(List.of(all.getLast()));
+            sessions.add(new TokenSession("s" + i, Instant.ofEpochSecond(random.nextInt(1, 100))));
+            revoked = revoked.with(List.of(sessions.getLast()));
         }
 
         assertThat(revoked.sessions()).hasSize(RevokedSessions.CAPACITY);
-        assertThat(all).allMatch(revoked::covers);
-        assertThat(revoked.covers(new TokenSession("new", Instant.ofEpochSecond(99)))).isFalse();
-        assertThat(RevokedSessions.NONE.with(all.reversed()).with(all)).isEqualTo(revoked);
+        assertThat(sessions).allMatch(revoked::isRevoked);
+        assertThat(revoked.isRevoked(new TokenSession("new", Instant.ofEpochSecond(99)))).isFalse();
+        assertThat(RevokedSessions.NONE.with(sessions.reversed()).with(sessions)).isEqualTo(revoked);
     }
 }

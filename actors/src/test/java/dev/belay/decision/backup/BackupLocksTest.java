@@ -10,8 +10,8 @@ class BackupLocksTest {
     private static final Instant NOW = Instant.EPOCH;
     private BackupLocks locks = BackupLocks.NONE;
 
-    private boolean lock(Instant at, String id, String folder, boolean forRemoval) {
-        if (locks.decide(at, new BackupLocks.LockBackup(id, folder, forRemoval))
+    private boolean tryLock(Instant at, String id, String directory, boolean forRemoval) {
+        if (locks.decide(at, new BackupLocks.LockBackup(id, directory, forRemoval))
                 instanceof Accepted<BackupLocks.Event, Void>(var events, _)) {
             locks = locks.apply(events.getFirst());
             return true;
@@ -20,24 +20,24 @@ class BackupLocksTest {
     }
 
     @Test
-    void aRemovalSeesEarlierPinsAndRefusesLaterOnes() {
-        assertThat(lock(NOW, "early", "/b/web-1", false)).isTrue();
-        assertThat(lock(NOW, "prune", "/b/web-1", true)).isTrue();
+    void removalLockKeepsExistingPinsAndRejectsNewPins() {
+        assertThat(tryLock(NOW, "early", "/b/web-1", false)).isTrue();
+        assertThat(tryLock(NOW, "prune", "/b/web-1", true)).isTrue();
 
-        assertThat(locks.pinned()).containsExactly("/b/web-1");
-        assertThat(lock(NOW, "late", "/link/web-1", false)).isFalse();
-        assertThat(lock(NOW, "early", "/b/web-1", false)).as("renewal").isTrue();
-        assertThat(lock(NOW, "other", "/b/web-2", false)).isTrue();
+        assertThat(locks.pinnedDirectories()).containsExactly("/b/web-1");
+        assertThat(tryLock(NOW, "late", "/link/web-1", false)).isFalse();
+        assertThat(tryLock(NOW, "early", "/b/web-1", false)).as("renewal").isTrue();
+        assertThat(tryLock(NOW, "other", "/b/web-2", false)).isTrue();
     }
 
     @Test
-    void onlyRenewedLocksOutlastTheirLifetime() {
-        lock(NOW, "crashed", "/b/web-1", false);
-        lock(NOW, "alive", "/b/web-2", false);
-        lock(NOW, "prune", "/b/web-3", true);
-        lock(NOW.plus(BackupLocks.RENEWAL), "alive", "/b/web-2", false);
-        lock(NOW.plus(BackupLocks.LIFETIME), "new", "/b/web-3", false);
+    void locksExpireUnlessRenewed() {
+        tryLock(NOW, "crashed", "/b/web-1", false);
+        tryLock(NOW, "alive", "/b/web-2", false);
+        tryLock(NOW, "prune", "/b/web-3", true);
+        tryLock(NOW.plus(BackupLocks.RENEWAL_INTERVAL), "alive", "/b/web-2", false);
+        tryLock(NOW.plus(BackupLocks.LIFETIME), "new", "/b/web-3", false);
 
-        assertThat(locks.pinned()).containsExactly("/b/web-2", "/b/web-3");
+        assertThat(locks.pinnedDirectories()).containsExactly("/b/web-2", "/b/web-3");
     }
 }

@@ -9,26 +9,26 @@ import org.junit.jupiter.api.Test;
 
 class SnapshotRecordTest {
     private static final ServerName ALPHA = new ServerName("alpha");
-    private final SnapshotRecord first = attempt("1");
-    private final SnapshotRecord second = attempt("2");
+    private final SnapshotRecord firstAttempt = attempt("1");
+    private final SnapshotRecord secondAttempt = attempt("2");
 
     private static SnapshotRecord attempt(String id) {
         return new SnapshotRecord(id, "vm", "pre", Instant.EPOCH, ALPHA, "", "");
     }
 
     @Test
-    void aNameIsTakenUntilItsSnapshotFails() {
-        assertThat(second.appliedTo(List.of(first))).containsExactly(first);
-        assertThat(second.failedWith("taken").appliedTo(List.of(first))).containsExactly(first);
-        assertThat(second.appliedTo(List.of(first.failedWith("full")))).containsExactly(second);
+    void nameCanBeReusedOnlyAfterSnapshotFails() {
+        assertThat(secondAttempt.appliedTo(List.of(firstAttempt))).containsExactly(firstAttempt);
+        assertThat(secondAttempt.failedWith("taken").appliedTo(List.of(firstAttempt))).containsExactly(firstAttempt);
+        assertThat(secondAttempt.appliedTo(List.of(firstAttempt.failedWith("full")))).containsExactly(secondAttempt);
     }
 
     @Test
-    void aSuccessWinsOverAPresumedFailureInEitherOrder() {
-        var saved = first.savedIn(ALPHA, "/s/web-1");
-        var lost = first.failedWith("unreachable");
+    void successOverridesPresumedFailureInEitherOrder() {
+        var saved = firstAttempt.savedIn(ALPHA, "/s/web-1");
+        var presumedFailed = firstAttempt.failedWith("unreachable");
 
-        assertThat(saved.appliedTo(lost.appliedTo(List.of(first)))).containsExactly(saved);
-        assertThat(lost.appliedTo(saved.appliedTo(List.of(first)))).containsExactly(saved);
+        assertThat(saved.appliedTo(presumedFailed.appliedTo(List.of(firstAttempt)))).containsExactly(saved);
+        assertThat(presumedFailed.appliedTo(saved.appliedTo(List.of(firstAttempt)))).containsExactly(saved);
     }
 }

@@ -4,12 +4,12 @@ import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.BETA;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.cluster.Disarming;
+import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.ObservedNode;
-import dev.belay.decision.status.Sights;
+import dev.belay.decision.status.ObservedClusterBuilder;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -22,29 +22,29 @@ class DrillScheduleTest {
     private static final DrillPlan PLAN =
             new DrillPlan(Optional.of(new TimeOfDay(3, 0, "UTC", false)), Instant.EPOCH, List.of());
 
-    private static List<String> begun(ObservedCluster seen, boolean isUpdating) {
-        return seen.nodes().stream()
+    private static List<String> startedDrills(ObservedCluster cluster, boolean isUpdating) {
+        return cluster.nodes().stream()
                 .map(ObservedNode::name)
                 .flatMap(node ->
-                        DrillSchedule.of(PLAN, seen, isUpdating, node, NOW).stream()
+                        DrillSchedule.serverToIsolate(PLAN, cluster, isUpdating, node, NOW).stream()
                                 .map(server -> node + " cuts off " + server))
                 .toList();
     }
 
     @Test
-    void oneOfTheOtherNodesBeginsIt() {
-        assertThat(begun(new Sights().seen(), false))
+    void drillIsStartedBySingleNodeOtherThanTarget() {
+        assertThat(startedDrills(new ObservedClusterBuilder().build(), false))
                 .containsExactly("%s cuts off %s".formatted(BETA, ALPHA));
     }
 
     @Test
-    void thereIsNoneWhileAnythingElseGoesOn() {
-        var lost = new Sights().fenced(BETA);
+    void skipsDrillWhenClusterIsDegradedOrDisarmedOrUpdating() {
+        var betaFenced = new ObservedClusterBuilder().withFencedServer(BETA);
         var disarmed =
-                new Sights().disarmed(new Disarming(NOW, Duration.ofHours(1), "ada", "new switch"));
+                new ObservedClusterBuilder().withDisarmPeriod(new DisarmPeriod(NOW, Duration.ofHours(1), "ada", "new switch"));
 
-        assertThat(begun(lost.seen(), false)).isEmpty();
-        assertThat(begun(disarmed.seen(), false)).isEmpty();
-        assertThat(begun(new Sights().seen(), true)).as("an update").isEmpty();
+        assertThat(startedDrills(betaFenced.build(), false)).isEmpty();
+        assertThat(startedDrills(disarmed.build(), false)).isEmpty();
+        assertThat(startedDrills(new ObservedClusterBuilder().build(), true)).as("an update").isEmpty();
     }
 }

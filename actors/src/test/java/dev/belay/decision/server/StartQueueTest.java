@@ -2,9 +2,9 @@ package dev.belay.decision.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.Past;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.Samples;
-import dev.belay.decision.Turn;
+import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction.StartReplica;
 import dev.belay.model.Epoch;
 import dev.belay.model.RunRight;
@@ -20,146 +20,146 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** In which order a server starts what it was told to. */
 class StartQueueTest {
-    private static final Duration LATER = StartQueue.COUNTS.dividedBy(2);
+    private static final Duration HALF_TIMEOUT = StartQueue.SLOT_TIMEOUT.dividedBy(2);
 
     private Duration now = Duration.ofHours(1);
     private StartQueue queue = StartQueue.of(1);
 
-    private static StartReplica order(String vm, int priority) {
-        return order(vm, priority, 7);
+    private static StartReplica startCommand(String vm, int priority) {
+        return startCommand(vm, priority, 7);
     }
 
-    private static StartReplica order(String vm, int priority, long epoch) {
+    private static StartReplica startCommand(String vm, int priority, long epoch) {
         var name = new VmName(vm);
         var spec = Samples.spec(name);
         return new StartReplica(
                 new RunRight(name, new Epoch(epoch), Samples.ALPHA, Samples.I2),
                 spec.withPriority(priority),
-                Past.NONE);
+                DiskHistory.NONE);
     }
 
-    private List<String> take(Turn<StartQueue, StartReplica> turn) {
-        queue = turn.state();
-        return turn.commands().stream().map(order -> order.right().vm().value()).toList();
+    private List<String> apply(Transition<StartQueue, StartReplica> transition) {
+        queue = transition.state();
+        return transition.commands().stream().map(command -> command.runRight().vm().value()).toList();
     }
 
-    private List<String> asked(StartReplica order) {
-        return take(queue.asked(order, now));
+    private List<String> enqueue(StartReplica command) {
+        return apply(queue.enqueue(command, now));
     }
 
-    private List<String> over(StartReplica order) {
-        return take(queue.over(order.right(), now));
+    private List<String> finish(StartReplica command) {
+        return apply(queue.finish(command.runRight(), now));
     }
 
-    private List<String> waiting() {
-        return queue.places().entrySet().stream()
+    private List<String> waitingVms() {
+        return queue.positions().entrySet().stream()
                 .sorted(Map.Entry.comparingByValue())
-                .map(turn -> turn.getKey().value())
+                .map(position -> position.getKey().value())
                 .toList();
     }
 
     @Test
-    void oneAloneStartsAtOnce() {
-        assertThat(asked(order("web", 0))).containsExactly("web");
+    void singleVmStartsImmediately() {
+        assertThat(enqueue(startCommand("web", 0))).containsExactly("web");
     }
 
     @Test
-    void theMostImportantComesNextHoweverLateItCame() {
-        asked(order("first", 100));
-        assertThat(asked(order("low", 1))).isEmpty();
-        assertThat(asked(order("mid", 50))).isEmpty();
-        assertThat(asked(order("high", 100))).isEmpty();
-        assertThat(asked(order("other", 50))).isEmpty();
-        assertThat(waiting()).containsExactly("high", "mid", "other", "low");
+    void startsByPriorityThenByArrival() {
+        enqueue(startCommand("first", 100));
+        assertThat(enqueue(startCommand("low", 1))).isEmpty();
+        assertThat(enqueue(startCommand("mid", 50))).isEmpty();
+        assertThat(enqueue(startCommand("high", 100))).isEmpty();
+        assertThat(enqueue(startCommand("other", 50))).isEmpty();
+        assertThat(waitingVms()).containsExactly("high", "mid", "other", "low");
 
-        assertThat(over(order("first", 100))).containsExactly("high");
-        assertThat(over(order("high", 100))).containsExactly("mid");
-        assertThat(over(order("mid", 50))).containsExactly("other");
-        assertThat(over(order("other", 50))).containsExactly("low");
-        assertThat(waiting()).isEmpty();
+        assertThat(finish(startCommand("first", 100))).containsExactly("high");
+        assertThat(finish(startCommand("high", 100))).containsExactly("mid");
+        assertThat(finish(startCommand("mid", 50))).containsExactly("other");
+        assertThat(finish(startCommand("other", 50))).containsExactly("low");
+        assertThat(waitingVms()).isEmpty();
     }
 
     @Test
-    void whatBeganBeforeDoesNotKeepAMoreImportantOneWaiting() {
-        asked(order("low", 1));
+    void higherPriorityVmDoesNotWaitForLowerPriorityStart() {
+        enqueue(startCommand("low", 1));
 
-        assertThat(asked(order("high", 100))).containsExactly("high");
-        assertThat(asked(order("highest", 200))).as("too many at once").isEmpty();
-        assertThat(over(order("low", 1))).containsExactly("highest");
+        assertThat(enqueue(startCommand("high", 100))).containsExactly("high");
+        assertThat(enqueue(startCommand("highest", 200))).as("too many at once").isEmpty();
+        assertThat(finish(startCommand("low", 1))).containsExactly("highest");
     }
 
     @Test
-    void asManyStartAtATimeAsTheServerBears() {
+    void limitsConcurrentStarts() {
         queue = StartQueue.of(2);
 
-        assertThat(asked(order("a", 5))).containsExactly("a");
-        assertThat(asked(order("b", 5))).containsExactly("b");
-        assertThat(asked(order("c", 5))).isEmpty();
+        assertThat(enqueue(startCommand("a", 5))).containsExactly("a");
+        assertThat(enqueue(startCommand("b", 5))).containsExactly("b");
+        assertThat(enqueue(startCommand("c", 5))).isEmpty();
     }
 
     /** A disk that is still locked, say, by the server that was lost. */
     @Test
-    void oneThatTakesLongKeepsNobodyWaiting() {
-        asked(order("stuck", 5));
-        asked(order("web", 5));
-        now = now.plus(LATER);
-        assertThat(take(queue.look(now))).isEmpty();
-        now = now.plus(LATER);
+    void slowStartReleasesSlotAfterTimeout() {
+        enqueue(startCommand("stuck", 5));
+        enqueue(startCommand("web", 5));
+        now = now.plus(HALF_TIMEOUT);
+        assertThat(apply(queue.dispatch(now))).isEmpty();
+        now = now.plus(HALF_TIMEOUT);
 
-        assertThat(take(queue.look(now))).containsExactly("web");
-        assertThat(asked(order("stuck", 5))).as("told again").containsExactly("stuck");
-        assertThat(asked(order("db", 5))).isEmpty();
+        assertThat(apply(queue.dispatch(now))).containsExactly("web");
+        assertThat(enqueue(startCommand("stuck", 5))).as("told again").containsExactly("stuck");
+        assertThat(enqueue(startCommand("db", 5))).isEmpty();
     }
 
     /** Its entity repeats the order until it is answered. */
     @Test
-    void aRepeatedOrderKeepsItsPlaceAndIsPassedOnOnceItHasBegun() {
-        asked(order("web", 5));
-        asked(order("a", 5));
-        asked(order("b", 5));
+    void repeatedCommandIsNotQueuedTwice() {
+        enqueue(startCommand("web", 5));
+        enqueue(startCommand("a", 5));
+        enqueue(startCommand("b", 5));
 
-        assertThat(asked(order("a", 5))).isEmpty();
-        assertThat(waiting()).containsExactly("a", "b");
-        assertThat(asked(order("web", 5))).containsExactly("web");
-        over(order("web", 5));
-        assertThat(asked(order("web", 5))).as("its answer was lost").containsExactly("web");
-        assertThat(waiting()).containsExactly("b");
+        assertThat(enqueue(startCommand("a", 5))).isEmpty();
+        assertThat(waitingVms()).containsExactly("a", "b");
+        assertThat(enqueue(startCommand("web", 5))).containsExactly("web");
+        finish(startCommand("web", 5));
+        assertThat(enqueue(startCommand("web", 5))).as("its answer was lost").containsExactly("web");
+        assertThat(waitingVms()).containsExactly("b");
     }
 
     @Test
-    void aChangedPriorityChangesItsPlace() {
-        asked(order("web", 9));
-        asked(order("a", 5));
-        asked(order("b", 5));
+    void priorityChangeReordersQueue() {
+        enqueue(startCommand("web", 9));
+        enqueue(startCommand("a", 5));
+        enqueue(startCommand("b", 5));
 
-        asked(order("b", 6));
-        assertThat(waiting()).containsExactly("b", "a");
-        asked(order("b", 4));
-        assertThat(waiting()).containsExactly("a", "b");
+        enqueue(startCommand("b", 6));
+        assertThat(waitingVms()).containsExactly("b", "a");
+        enqueue(startCommand("b", 4));
+        assertThat(waitingVms()).containsExactly("a", "b");
     }
 
     @Test
-    void whatIsToStopDoesNotStartAndKeepsNobodyWaiting() {
-        asked(order("web", 5));
-        asked(order("a", 5));
-        asked(order("b", 5));
+    void cancelRemovesVmAndReleasesSlot() {
+        enqueue(startCommand("web", 5));
+        enqueue(startCommand("a", 5));
+        enqueue(startCommand("b", 5));
 
-        assertThat(take(queue.withdrawn(order("a", 5).right(), now))).isEmpty();
-        assertThat(waiting()).containsExactly("b");
-        assertThat(take(queue.withdrawn(order("web", 5).right(), now))).containsExactly("b");
+        assertThat(apply(queue.cancel(startCommand("a", 5).runRight(), now))).isEmpty();
+        assertThat(waitingVms()).containsExactly("b");
+        assertThat(apply(queue.cancel(startCommand("web", 5).runRight(), now))).containsExactly("b");
     }
 
     @Test
-    void aNewerRightTakesThePlaceOfAnOlderOneAndNeverTheOtherWayRound() {
-        asked(order("web", 5));
-        asked(order("a", 5, 8));
+    void onlyNewerEpochReplacesQueuedCommand() {
+        enqueue(startCommand("web", 5));
+        enqueue(startCommand("a", 5, 8));
 
-        asked(order("a", 5, 7));
-        assertThat(queue.waiting()).containsExactly(order("a", 5, 8));
-        take(queue.withdrawn(order("a", 5, 7).right(), now));
-        assertThat(queue.waiting()).containsExactly(order("a", 5, 8));
-        asked(order("a", 5, 9));
-        assertThat(queue.waiting()).containsExactly(order("a", 5, 9));
+        enqueue(startCommand("a", 5, 7));
+        assertThat(queue.waiting()).containsExactly(startCommand("a", 5, 8));
+        apply(queue.cancel(startCommand("a", 5, 7).runRight(), now));
+        assertThat(queue.waiting()).containsExactly(startCommand("a", 5, 8));
+        enqueue(startCommand("a", 5, 9));
+        assertThat(queue.waiting()).containsExactly(startCommand("a", 5, 9));
     }
 
     /**
@@ -168,34 +168,34 @@ class StartQueueTest {
      */
     @ParameterizedTest
     @ValueSource(ints = {1, 2, 5})
-    void allStartAndTheMostImportantFirst(int atOnce) {
+    void startsAllVmsInPriorityOrder(int concurrency) {
         for (long seed = 0; seed < 200; seed++) {
-            var dice = new Random(seed);
-            queue = StartQueue.of(atOnce);
-            var toCome = new ArrayList<StartReplica>();
+            var random = new Random(seed);
+            queue = StartQueue.of(concurrency);
+            var remaining = new ArrayList<StartReplica>();
             for (int vm = 0; vm < 20; vm++) {
-                toCome.add(order("vm" + vm, dice.nextInt(5)));
+                remaining.add(startCommand("vm" + vm, random.nextInt(5)));
             }
             var starting = new ArrayList<StartReplica>();
-            int begun = 0;
-            while (!toCome.isEmpty() || !starting.isEmpty()) {
-                var turn =
-                        starting.isEmpty() || (!toCome.isEmpty() && dice.nextBoolean())
-                                ? queue.asked(toCome.removeFirst(), now)
-                                : queue.over(
-                                        starting.remove(dice.nextInt(starting.size())).right(),
+            int startedCount = 0;
+            while (!remaining.isEmpty() || !starting.isEmpty()) {
+                var transition =
+                        starting.isEmpty() || (!remaining.isEmpty() && random.nextBoolean())
+                                ? queue.enqueue(remaining.removeFirst(), now)
+                                : queue.finish(
+                                        starting.remove(random.nextInt(starting.size())).runRight(),
                                         now);
-                queue = turn.state();
-                starting.addAll(turn.commands());
-                begun += turn.commands().size();
-                assertThat(starting).as("seed %d", seed).hasSizeLessThanOrEqualTo(2 * atOnce);
-                for (var one : turn.commands()) {
+                queue = transition.state();
+                starting.addAll(transition.commands());
+                startedCount += transition.commands().size();
+                assertThat(starting).as("seed %d", seed).hasSizeLessThanOrEqualTo(2 * concurrency);
+                for (var started : transition.commands()) {
                     assertThat(queue.waiting())
                             .as("seed %d", seed)
-                            .allMatch(other -> other.spec().priority() <= one.spec().priority());
+                            .allMatch(queued -> queued.spec().priority() <= started.spec().priority());
                 }
             }
-            assertThat(begun).as("seed %d", seed).isEqualTo(20);
+            assertThat(startedCount).as("seed %d", seed).isEqualTo(20);
         }
     }
 }

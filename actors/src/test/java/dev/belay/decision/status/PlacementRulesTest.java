@@ -16,12 +16,12 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.fit.StartOrder;
 import dev.belay.decision.vm.fit.VmPriority;
-import dev.belay.decision.vm.life.Context;
-import dev.belay.decision.vm.life.VmLife;
+import dev.belay.decision.vm.life.VmDecisionContext;
+import dev.belay.decision.vm.life.VmStateMachine;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.model.Desired;
+import dev.belay.model.DesiredState;
 import dev.belay.model.DiskKind;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
@@ -45,69 +45,69 @@ class PlacementRulesTest {
         return Samples.spec(new VmName(name), DiskKind.SHARED);
     }
 
-    private static VmSpec dns(String name, ServerName... prefer) {
+    private static VmSpec antiAffinitySpec(String name, ServerName... preferred) {
         return spec(name)
                 .withPlacement(
-                        new Placement(List.of(), List.of(prefer), List.of(), Optional.of("dns")));
+                        new Placement(List.of(), List.of(preferred), List.of(), Optional.of("dns")));
     }
 
-    private static Vm wanted(VmSpec spec) {
-        return Vm.created(spec, Desired.RUNNING, Epoch.NONE).at(E7);
+    private static Vm vmRequestedToRun(VmSpec spec) {
+        return Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).with(E7);
     }
 
-    private static VmState.Present on(ServerName server, VmSpec spec) {
-        return new VmState.Running(wanted(spec), new RunRight(spec.name(), E7, server, I1));
+    private static VmState.Present runningOn(ServerName server, VmSpec spec) {
+        return new VmState.Running(vmRequestedToRun(spec), new RunRight(spec.name(), E7, server, I1));
     }
 
     private static VmState decide(VmState state, ClusterView view, VmInput input) {
-        return VmLife.decide(state, new Context(AT, "witness", view), input)
+        return VmStateMachine.decide(state, new VmDecisionContext(AT, "witness", view), input)
                         instanceof Decision.Accepted<VmEvent, VmAction> accepted
-                ? Samples.after(state, accepted.events())
+                ? Samples.applyEvents(state, accepted.events())
                 : state;
     }
 
-    private static ClusterView withDb(Incarnation ofAlpha, boolean isBooting) {
-        return StartOrder.withRelated(
+    private static ClusterView viewWithDb(Incarnation alphaIncarnation, boolean isBooting) {
+        return StartOrder.withRelatedVms(
                 new ClusterView(
-                        List.of(Samples.view(ALPHA, ofAlpha, 4096), Samples.view(BETA, I1, 4096))),
-                List.of(on(ALPHA, spec("db"))),
+                        List.of(Samples.upServer(ALPHA, alphaIncarnation, 4096), Samples.upServer(BETA, I1, 4096))),
+                List.of(runningOn(ALPHA, spec("db"))),
                 _ -> isBooting,
                 Set.of(DB));
     }
 
     @Test
-    void stayingApartOutranksAPreferenceButNeverKeepsAVmDown() {
-        var two = new Sights().with(on(ALPHA, dns("a", BETA)), on(BETA, dns("b")));
-        assertThat(two.ifDies(ALPHA).fates().getFirst().server()).contains(GAMMA);
+    void antiAffinityOverridesPreferredServerButNeverPreventsStart() {
+        var cluster = new ObservedClusterBuilder().withVms(runningOn(ALPHA, antiAffinitySpec("a", BETA)), runningOn(BETA, antiAffinitySpec("b")));
+        assertThat(cluster.forecastLossOf(ALPHA).vmForecasts().getFirst().server()).contains(GAMMA);
 
-        var crowded = two.with(on(GAMMA, dns("c"))).ifDies(ALPHA).fates().getFirst();
-        assertThat(crowded.server()).contains(BETA);
-        assertThat(crowded.explanation()).contains("belay spread");
+        var forecast = cluster.withVms(runningOn(GAMMA, antiAffinitySpec("c"))).forecastLossOf(ALPHA).vmForecasts().getFirst();
+        assertThat(forecast.server()).contains(BETA);
+        assertThat(forecast.explanation()).contains("belay spread");
     }
 
     @Test
-    void aVmWaitsUntilItsDependencyHasBootedOrTheTimeIsUp() {
-        var waiting = new VmState.Waiting(wanted(APP), List.of());
+    void vmWaitsUntilDependencyHasBootedOrWaitTimesOut() {
+        var waiting = new VmState.Waiting(vmRequestedToRun(APP), List.of());
 
-        assertThat(decide(waiting, withDb(I1, true), new VmInput.Tick())).isEqualTo(waiting);
-        assertThat(decide(waiting, withDb(I2, false), new VmInput.Tick()))
+        assertThat(decide(waiting, viewWithDb(I1, true), new VmInput.Tick())).isEqualTo(waiting);
+        assertThat(decide(waiting, viewWithDb(I2, false), new VmInput.Tick()))
                 .as("its server has rebooted")
                 .isEqualTo(waiting);
-        assertThat(decide(waiting, withDb(I1, false), new VmInput.Tick()))
+        assertThat(decide(waiting, viewWithDb(I1, false), new VmInput.Tick()))
                 .isInstanceOf(VmState.Placing.class);
-        assertThat(decide(waiting, withDb(I1, true), new VmInput.Insist(E7)))
+        assertThat(decide(waiting, viewWithDb(I1, true), new VmInput.PriorityWaitElapsed(E7)))
                 .isInstanceOf(VmState.Placing.class);
     }
 
     @Test
-    void aFailedStartTriesTheNextServerWithoutWaitingAgain() {
-        var right = new RunRight(APP.name(), E7, ALPHA, I1);
+    void failedStartTriesNextServerWithoutWaitingAgain() {
+        var runRight = new RunRight(APP.name(), E7, ALPHA, I1);
 
         var next =
                 decide(
-                        new VmState.Starting(wanted(APP), right),
-                        withDb(I1, true),
-                        new VmInput.ReplicaStartFailed(right, "broken", true, true));
+                        new VmState.Starting(vmRequestedToRun(APP), runRight),
+                        viewWithDb(I1, true),
+                        new VmInput.ReplicaStartFailed(runRight, "broken", true, true));
 
         assertThat(next)
                 .isInstanceOfSatisfying(
@@ -116,64 +116,64 @@ class PlacementRulesTest {
     }
 
     @Test
-    void aVmThatWaitsForItsTurnKeepsItsPriority() {
+    void lowerPriorityVmCannotTakeMemoryNeededByWaitingVm() {
         var claim =
-                VmPriority.claim(
-                        new VmState.Waiting(wanted(APP.withPriority(9)), List.of()),
+                VmPriority.memoryClaim(
+                        new VmState.Waiting(vmRequestedToRun(APP.withPriority(9)), List.of()),
                         Optional.empty());
         var view =
                 new ClusterView(
-                        List.of(Samples.view(BETA, I1, Samples.MEMORY)),
+                        List.of(Samples.upServer(BETA, I1, Samples.MEMORY_MIB)),
                         Optional.empty(),
                         claim.stream().toList());
 
         assertThat(
                         decide(
-                                new VmState.Waiting(wanted(spec("test")), List.of()),
+                                new VmState.Waiting(vmRequestedToRun(spec("test")), List.of()),
                                 view,
-                                new VmInput.Insist(E7)))
+                                new VmInput.PriorityWaitElapsed(E7)))
                 .isInstanceOf(VmState.Waiting.class);
     }
 
     @Test
-    void whatIfTellsOfTheWait() {
-        var fates = new Sights().with(on(ALPHA, APP), on(ALPHA, spec("db"))).ifDies(ALPHA).fates();
+    void forecastMentionsWaitForDependency() {
+        var forecasts = new ObservedClusterBuilder().withVms(runningOn(ALPHA, APP), runningOn(ALPHA, spec("db"))).forecastLossOf(ALPHA).vmForecasts();
 
-        assertThat(fates)
-                .allMatch(fate -> fate.server().isPresent())
-                .filteredOn(fate -> fate.explanation().contains("first waits"))
+        assertThat(forecasts)
+                .allMatch(forecast -> forecast.server().isPresent())
+                .filteredOn(forecast -> forecast.explanation().contains("first waits"))
                 .singleElement()
-                .matches(fate -> fate.vm().equals(APP.name()));
+                .matches(forecast -> forecast.vm().equals(APP.name()));
     }
 
     @Test
-    void aCycleIsNamed() {
+    void findsDependencyCycle() {
         var web = spec("web").withAfter(List.of(APP.name()));
 
-        assertThat(StartOrder.cycle(web, Stream.of(APP, spec("db")))).isEmpty();
-        assertThat(StartOrder.cycle(spec("db").withAfter(List.of(web.name())), Stream.of(APP, web)))
+        assertThat(StartOrder.findCycle(web, Stream.of(APP, spec("db")))).isEmpty();
+        assertThat(StartOrder.findCycle(spec("db").withAfter(List.of(web.name())), Stream.of(APP, web)))
                 .contains(List.of(DB, web.name(), APP.name(), DB));
     }
 
     @Test
-    void spreadingSeparatesFirstAndThenHasNothingLeftToDo() {
-        var seen =
-                new Sights()
-                        .with(
-                                on(ALPHA, spec("db")),
-                                on(ALPHA, dns("a", GAMMA)),
-                                on(ALPHA, dns("b")))
-                        .seen();
+    void rebalancingFixesAntiAffinityFirstAndConverges() {
+        var before =
+                new ObservedClusterBuilder()
+                        .withVms(
+                                runningOn(ALPHA, spec("db")),
+                                runningOn(ALPHA, antiAffinitySpec("a", GAMMA)),
+                                runningOn(ALPHA, antiAffinitySpec("b")))
+                        .build();
         var after =
-                new Sights()
-                        .with(on(BETA, spec("db")), on(GAMMA, dns("a", GAMMA)), on(ALPHA, dns("b")))
-                        .seen();
+                new ObservedClusterBuilder()
+                        .withVms(runningOn(BETA, spec("db")), runningOn(GAMMA, antiAffinitySpec("a", GAMMA)), runningOn(ALPHA, antiAffinitySpec("b")))
+                        .build();
 
-        assertThat(Spread.concern(seen)).isPresent();
-        assertThat(Spread.propose(seen.vms(), seen.view(), AT))
-                .map(move -> move.vm() + " to " + move.to())
+        assertThat(RebalancePlanner.antiAffinityConcern(before)).isPresent();
+        assertThat(RebalancePlanner.propose(before.vms(), before.view(), AT))
+                .map(migration -> migration.vm() + " to " + migration.to())
                 .containsExactly("a to gamma", "db to beta");
-        assertThat(Spread.concern(after)).isEmpty();
-        assertThat(Spread.propose(after.vms(), after.view(), AT)).isEmpty();
+        assertThat(RebalancePlanner.antiAffinityConcern(after)).isEmpty();
+        assertThat(RebalancePlanner.propose(after.vms(), after.view(), AT)).isEmpty();
     }
 }

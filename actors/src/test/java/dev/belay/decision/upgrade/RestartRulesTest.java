@@ -9,18 +9,18 @@ import org.junit.jupiter.api.Test;
 /** UpdateCommandTest covers the other rules. */
 class RestartRulesTest {
     @Test
-    void aDisarmedClusterIsNotUpdated() {
-        assertThat(RestartRules.disarmed(true).orElseThrow().remedy()).contains("belay arm");
-        assertThat(RestartRules.disarmed(false)).isEmpty();
+    void refusesUpdateWhileFailoverIsDisarmed() {
+        assertThat(RestartRules.checkArmed(true).orElseThrow().remedy()).contains("belay arm");
+        assertThat(RestartRules.checkArmed(false)).isEmpty();
     }
 
     @Test
-    void aSyncOnAnyServerDelaysTheUpdate() {
-        var steady = new Vm("web", "Lockstep", "", "alpha", false);
-        var syncing = new Vm("shop", "Raising", "Half done.", "bravo", false);
+    void delaysUpdateWhileAnyVmIsSyncing() {
+        var stableVm = new Vm("web", "Lockstep", "", "alpha", false);
+        var syncingVm = new Vm("shop", "Raising", "Half done.", "bravo", false);
 
-        assertThat(RestartRules.vmInTransition(List.of(steady))).isEmpty();
-        assertThat(RestartRules.vmInTransition(List.of(steady, syncing)).orElseThrow().reason())
+        assertThat(RestartRules.checkNoVmInTransition(List.of(stableVm))).isEmpty();
+        assertThat(RestartRules.checkNoVmInTransition(List.of(stableVm, syncingVm)).orElseThrow().reason())
                 .contains("shop", "Half done.");
     }
 }

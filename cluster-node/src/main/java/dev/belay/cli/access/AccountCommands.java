@@ -8,8 +8,8 @@ import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
-import dev.belay.cli.common.Table;
-import dev.belay.cli.common.Target;
+import dev.belay.cli.common.TextTable;
+import dev.belay.cli.common.ConnectionOptions;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.net.URI;
@@ -27,7 +27,7 @@ public final class AccountCommands {
     private AccountCommands() {}
 
     /** What somebody may do. */
-    static final class Rights {
+    static final class RoleOptions {
         @Option(
                 names = "--role",
                 required = true,
@@ -46,10 +46,10 @@ public final class AccountCommands {
                         "Restrict access to these VMs (comma-separated). Quote wildcards: 'web*'")
         private List<String> vms = List.of();
 
-        ObjectNode of(String name) {
+        ObjectNode toRequestBody(String name) {
             var body = ApiClient.MAPPER.createObjectNode().put("name", name).put("role", role);
-            var names = body.putArray("vms");
-            vms.forEach(names::add);
+            var vmNames = body.putArray("vms");
+            vms.forEach(vmNames::add);
             return body;
         }
     }
@@ -73,10 +73,10 @@ public final class AccountCommands {
                 })
         int add(
                 @Parameters(paramLabel = "<name>", description = "User name") String name,
-                @Mixin Rights rights) {
-            return target.run(session -> {
-                var answer = session.client().post("/users", rights.of(name));
-                session.print(answer, () -> invite(session, name, answer.body()));
+                @Mixin RoleOptions roleOptions) {
+            return connection.run(session -> {
+                var response = session.client().post("/users", roleOptions.toRequestBody(name));
+                session.print(response, () -> printInvitation(session, name, response.body()));
             });
         }
 
@@ -84,11 +84,11 @@ public final class AccountCommands {
                 description =
                         "Reset a user's password and end their sessions. Prints a new invitation.")
         int reset(@Parameters(paramLabel = "<name>", description = "User name") String name) {
-            return target.run(session -> {
-                var answer =
+            return connection.run(session -> {
+                var response =
                         session.client()
-                                .change("POST", "/users/" + ApiPaths.encoded(name) + "/reset");
-                session.print(answer, () -> invite(session, name, answer.body()));
+                                .sendWithoutBody("POST", "/users/" + ApiPaths.encode(name) + "/reset");
+                session.print(response, () -> printInvitation(session, name, response.body()));
             });
         }
 
@@ -98,15 +98,15 @@ public final class AccountCommands {
                     "Without a terminal, it reads the current and the new password from stdin, one per line."
                 })
         int passwd() {
-            return target.run(session -> {
-                var lines =
+            return connection.run(session -> {
+                var stdin =
                         new BufferedReader(
                                 new InputStreamReader(System.in, StandardCharsets.UTF_8));
                 var body =
                         ApiClient.MAPPER
                                 .createObjectNode()
-                                .put("password", LoginCommand.password(lines, "Current password: "))
-                                .put("newPassword", LoginCommand.newPassword(lines));
+                                .put("password", LoginCommand.readPassword(stdin, "Current password: "))
+                                .put("newPassword", LoginCommand.readNewPassword(stdin));
                 session.printLine(
                         session.client()
                                 .send("PUT", "/session/password", ApiClient.Content.json(body)),
@@ -115,18 +115,18 @@ public final class AccountCommands {
         }
 
         /** Scripts read the invitation from stdout, so the hint goes to stderr. */
-        private static void invite(Session session, String name, JsonNode user) {
+        private static void printInvitation(Session session, String name, JsonNode invitation) {
             session.println(
                     "%s can use this invitation once, within 24 hours:  belay login %s %s"
-                            .formatted(name, address(user), user.path("word").asText()));
+                            .formatted(name, shortAddress(invitation), invitation.path("word").asText()));
             session.out().flush();
             session.report(
                     "Or choose 'Use an invitation code' in the web console: %s/"
-                            .formatted(user.path("api").asText()));
+                            .formatted(invitation.path("api").asText()));
         }
 
         /** The node's address, as short as it may be typed. */
-        private static String address(JsonNode invitation) {
+        private static String shortAddress(JsonNode invitation) {
             var api = URI.create(invitation.path("api").asText());
             return "https".equals(api.getScheme()) ? api.getRawAuthority() : api.toString();
         }
@@ -134,40 +134,40 @@ public final class AccountCommands {
         @Command(
                 description = "List users and their login sessions.")
         int list() {
-            return target.run(session -> {
-                var answer = session.client().get("/users");
-                var here = session.json() ? answer : session.client().get("/session");
+            return connection.run(session -> {
+                var response = session.client().get("/users");
+                var sessionInfo = session.json() ? response : session.client().get("/session");
                 session.print(
-                        answer,
+                        response,
                         () -> {
-                            Table.print(
+                            TextTable.print(
                                     session.out(),
-                                    answer.body(),
+                                    response.body(),
                                     "name",
                                     "role",
                                     "vms",
                                     "invitedUntil",
                                     "logins");
-                            tellWhere(session, here.body());
+                            printLoginAddress(session, sessionInfo.body());
                         });
             });
         }
 
-        private static void tellWhere(Session session, JsonNode here) {
-            var api = here.path("loginAt").asText("");
+        private static void printLoginAddress(Session session, JsonNode sessionInfo) {
+            var api = sessionInfo.path("loginAt").asText("");
             if (!api.isEmpty()) {
                 session.println(
                         "Users log in at %s. The fingerprint of the certificate is %s"
                                 .formatted(
                                         URI.create(api).getRawAuthority(),
-                                        here.path("certificate").asText()));
+                                        sessionInfo.path("certificate").asText()));
             }
         }
 
         @Command(
                 description = "Remove a user and end their sessions immediately.")
         int remove(@Parameters(paramLabel = "<name>", description = "User name") String name) {
-            return AccountCommands.remove(target, "/users/", name);
+            return AccountCommands.remove(connection, "/users/", name);
         }
     }
 
@@ -193,40 +193,40 @@ public final class AccountCommands {
                                 paramLabel = "<name>",
                                 description = "Token name, such as the program that will use it")
                         String name,
-                @Mixin Rights rights,
+                @Mixin RoleOptions roleOptions,
                 @Option(
                                 names = "--for",
                                 required = true,
                                 paramLabel = "<time>",
                                 description = "Lifetime, such as 12h or 30d (maximum: 366d)")
-                        String time) {
-            var length = Durations.parse(spec, time);
-            return target.run(session -> {
-                var body = rights.of(name).put("forSeconds", length.toSeconds());
-                var answer = session.client().post("/tokens", body);
-                session.printLine(answer, () -> answer.body().path("token").asText());
+                        String lifetimeText) {
+            var lifetime = Durations.parse(spec, lifetimeText);
+            return connection.run(session -> {
+                var body = roleOptions.toRequestBody(name).put("forSeconds", lifetime.toSeconds());
+                var response = session.client().post("/tokens", body);
+                session.printLine(response, () -> response.body().path("token").asText());
             });
         }
 
         @Command(
                 description = "List API tokens, without their secrets.")
         int list() {
-            return target.run(session -> {
-                var answer = session.client().get("/tokens");
-                session.printTable(answer, "name", "role", "vms", "end", "expired");
+            return connection.run(session -> {
+                var response = session.client().get("/tokens");
+                session.printTable(response, "name", "role", "vms", "end", "expired");
             });
         }
 
         @Command(description = "Revoke an API token immediately.")
         int remove(@Parameters(paramLabel = "<name>", description = "Token name") String name) {
-            return AccountCommands.remove(target, "/tokens/", name);
+            return AccountCommands.remove(connection, "/tokens/", name);
         }
     }
 
-    private static int remove(Target target, String path, String name) {
-        return target.run(session -> {
-            var answer = session.client().change("DELETE", path + ApiPaths.encoded(name));
-            session.printLine(answer, () -> name + " was removed.");
+    private static int remove(ConnectionOptions connection, String path, String name) {
+        return connection.run(session -> {
+            var response = session.client().sendWithoutBody("DELETE", path + ApiPaths.encode(name));
+            session.printLine(response, () -> name + " was removed.");
         });
     }
 }

@@ -4,13 +4,13 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Content;
 import dev.belay.cli.client.CliException;
-import dev.belay.cli.common.Access;
+import dev.belay.cli.common.AuthOptions;
 import dev.belay.cli.common.Environment;
-import dev.belay.cli.common.Logins;
-import dev.belay.cli.common.Table;
-import dev.belay.cli.common.Target;
+import dev.belay.cli.common.LoginStore;
+import dev.belay.cli.common.TextTable;
+import dev.belay.cli.common.ConnectionOptions;
 import dev.belay.tls.Fingerprint;
-import dev.belay.tls.Trust;
+import dev.belay.tls.ClientTls;
 import java.io.BufferedReader;
 import java.io.Console;
 import java.io.IOException;
@@ -43,14 +43,14 @@ import picocli.CommandLine.Spec;
             "For your first login, get an invitation code from an admin (belay user add). You then choose a password."
         })
 public final class LoginCommand implements Callable<Integer> {
-    private static final int PORT = 7350;
+    private static final int DEFAULT_PORT = 7350;
 
-    private final Logins logins;
+    private final LoginStore loginStore;
 
     @Spec
     private CommandSpec spec;
 
-    @Mixin private final Access access;
+    @Mixin private final AuthOptions authOptions;
 
     @Parameters(
             index = "0",
@@ -63,7 +63,7 @@ public final class LoginCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "<code>",
             description = "Invitation code (first login only)")
-    private @Nullable String word;
+    private @Nullable String invitationCode;
 
     @Option(
             names = "--user",
@@ -79,18 +79,18 @@ public final class LoginCommand implements Callable<Integer> {
     private Optional<String> fingerprint = Optional.empty();
 
     public LoginCommand(Environment environment) {
-        logins = new Logins(environment);
-        access = new Access(environment);
+        loginStore = new LoginStore(environment);
+        authOptions = new AuthOptions(environment);
     }
 
     @Override
     public Integer call() {
-        var node = node();
-        var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
-        return Target.run(spec, () -> logIn(node, lines));
+        var node = nodeUri();
+        var stdin = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+        return ConnectionOptions.run(spec, () -> logIn(node, stdin));
     }
 
-    private URI node() {
+    private URI nodeUri() {
         var url =
                 address.contains("://")
                         ? address
@@ -101,7 +101,7 @@ public final class LoginCommand implements Callable<Integer> {
             if (uri.getHost() != null && uri.getScheme().matches("https?")) {
                 return uri.getPort() >= 0
                         ? uri
-                        : URI.create("%s://%s:%d".formatted(uri.getScheme(), uri.getHost(), PORT));
+                        : URI.create("%s://%s:%d".formatted(uri.getScheme(), uri.getHost(), DEFAULT_PORT));
             }
         } catch (IllegalArgumentException e) {
             // The exception below tells it.
@@ -111,12 +111,12 @@ public final class LoginCommand implements Callable<Integer> {
                 "Invalid node address '%s'. Example: alpha:7350".formatted(address));
     }
 
-    private ApiClient client(URI node, Optional<Fingerprint> certificate) {
+    private ApiClient createClient(URI node, Optional<Fingerprint> certificate) {
         return new ApiClient(
                 List.of(node),
                 Optional.empty(),
                 node.getScheme().equals("https")
-                        ? Optional.of(certificate.map(Trust::only).orElseGet(access::trust))
+                        ? Optional.of(certificate.map(ClientTls::pinnedTo).orElseGet(authOptions::sslContext))
                         : Optional.empty());
     }
 
@@ -124,41 +124,41 @@ public final class LoginCommand implements Callable<Integer> {
      * The certificate that the node has made itself, if it shows one. Its fingerprint is part of
      * the word that somebody was given; otherwise they have to compare it.
      */
-    private Optional<Fingerprint> certificate(URI node, BufferedReader lines) throws IOException {
+    private Optional<Fingerprint> certificateToPin(URI node, BufferedReader stdin) throws IOException {
         if (!node.getScheme().equals("https")) {
             return Optional.empty();
         }
-        var known =
-                Optional.ofNullable(word)
-                        .filter(it -> it.contains("."))
-                        .map(it -> it.substring(it.indexOf('.') + 1))
+        var expected =
+                Optional.ofNullable(invitationCode)
+                        .filter(code -> code.contains("."))
+                        .map(code -> code.substring(code.indexOf('.') + 1))
                         .or(() -> fingerprint)
-                        .map(Fingerprint::typed);
-        if (known.isPresent()) {
-            return known;
+                        .map(Fingerprint::parse);
+        if (expected.isPresent()) {
+            return expected;
         }
-        var shown = unknown(node);
-        var before = logins.certificate(node);
-        if (shown.equals(before)) {
-            return shown;
+        var presented = findUntrustedFingerprint(node);
+        var previous = loginStore.certificate(node);
+        if (presented.equals(previous)) {
+            return presented;
         }
-        if (shown.isPresent() && before.isPresent()) {
+        if (presented.isPresent() && previous.isPresent()) {
             spec.commandLine()
                     .getErr()
                     .println(
                             "WARNING: The certificate has changed since your last login. Either the machine was replaced or someone is intercepting the connection.");
         }
-        if (shown.isPresent() && !isRight(shown.get(), lines)) {
+        if (presented.isPresent() && !confirmFingerprint(presented.get(), stdin)) {
             throw new CliException(
                     "%s presented an untrusted certificate. Nothing was sent.".formatted(node),
                     "Run 'belay user list' on that server and pass the fingerprint with --fingerprint, or pass the CA certificate with --ca-file.");
         }
-        return shown;
+        return presented;
     }
 
-    private Optional<Fingerprint> unknown(URI node) {
+    private Optional<Fingerprint> findUntrustedFingerprint(URI node) {
         try {
-            return Trust.unknown(node, access.trust());
+            return ClientTls.findUntrustedFingerprint(node, authOptions.sslContext());
         } catch (SSLException _) {
             throw new CliException(
                     "%s does not use HTTPS, so others on the network could read your password."
@@ -171,64 +171,64 @@ public final class LoginCommand implements Callable<Integer> {
         }
     }
 
-    private boolean isRight(Fingerprint shown, BufferedReader lines) throws IOException {
+    private boolean confirmFingerprint(Fingerprint presented, BufferedReader stdin) throws IOException {
         return terminal().isPresent()
-                && line(
-                                lines,
+                && promptLine(
+                                stdin,
                                 "The certificate fingerprint is %s. Does it match the output of 'belay user list' on that server? (yes/no) "
-                                        .formatted(shown))
+                                        .formatted(presented))
                         .equalsIgnoreCase("yes");
     }
 
-    private void logIn(URI node, BufferedReader lines) throws IOException, InterruptedException {
-        if (node.getScheme().equals("http") && !isHere(node)) {
+    private void logIn(URI node, BufferedReader stdin) throws IOException, InterruptedException {
+        if (node.getScheme().equals("http") && !isLoopback(node)) {
             spec.commandLine()
                     .getErr()
                     .println(
                             "WARNING: without HTTPS, others on the network can read what you type.");
         }
-        var certificate = certificate(node, lines);
+        var certificate = certificateToPin(node, stdin);
         var body = ApiClient.MAPPER.createObjectNode();
-        if (word == null) {
-            body.put("name", user.isPresent() ? user.get() : line(lines, "Name: "));
-            body.put("password", password(lines, "Password: "));
+        if (invitationCode == null) {
+            body.put("name", user.isPresent() ? user.get() : promptLine(stdin, "Name: "));
+            body.put("password", readPassword(stdin, "Password: "));
         } else {
             // Nodes of 0.2.0 refuse the fingerprint after the dot.
-            body.put("invitation", word.replaceFirst("\\..*", ""));
-            body.put("password", newPassword(lines));
+            body.put("invitation", invitationCode.replaceFirst("\\..*", ""));
+            body.put("password", readNewPassword(stdin));
         }
-        body.put("from", machine());
-        try (var client = client(node, certificate)) {
-            var entry = client.logIn(Content.json(body));
-            logins.keep(node, entry.word(), certificate);
+        body.put("from", localHostName());
+        try (var client = createClient(node, certificate)) {
+            var login = client.logIn(Content.json(body));
+            loginStore.save(node, login.sessionToken(), certificate);
             spec.commandLine()
                     .getOut()
                     .println(
                             "Logged in as %s, on this machine%s."
-                                    .formatted(who(entry.body()), length(entry.body())));
+                                    .formatted(describeUser(login.body()), describeLifetime(login.body())));
         }
     }
 
-    private static boolean isHere(URI node) throws UnknownHostException {
+    private static boolean isLoopback(URI node) throws UnknownHostException {
         return InetAddress.getByName(node.getHost()).isLoopbackAddress();
     }
 
     /** Names somebody and their role, as in "ada, operator of web*". */
-    static String who(JsonNode session) {
-        var names = Table.joined(session.path("vms"));
+    static String describeUser(JsonNode session) {
+        var vmNames = TextTable.join(session.path("vms"));
         return "%s, %s%s"
                 .formatted(
                         session.path("name").asText(),
                         session.path("role").asText().toLowerCase(Locale.ROOT),
-                        names.isEmpty() ? "" : " of " + names);
+                        vmNames.isEmpty() ? "" : " of " + vmNames);
     }
 
-    private static String length(JsonNode session) {
+    private static String describeLifetime(JsonNode session) {
         if (!session.path("end").isTextual()) {
             return "";
         }
-        var left = Duration.between(Instant.now(), Instant.parse(session.path("end").asText()));
-        return " for %d days".formatted(left.plusHours(12).toDays());
+        var remaining = Duration.between(Instant.now(), Instant.parse(session.path("end").asText()));
+        return " for %d days".formatted(remaining.plusHours(12).toDays());
     }
 
     /** Somebody who types; empty: a program writes to this one. */
@@ -236,45 +236,45 @@ public final class LoginCommand implements Callable<Integer> {
         return Optional.ofNullable(System.console()).filter(Console::isTerminal);
     }
 
-    static String newPassword(BufferedReader lines) throws IOException {
-        var chosen = password(lines, "New password: ");
-        if (terminal().isPresent() && !chosen.equals(password(lines, "Confirm password: "))) {
+    static String readNewPassword(BufferedReader stdin) throws IOException {
+        var password = readPassword(stdin, "New password: ");
+        if (terminal().isPresent() && !password.equals(readPassword(stdin, "Confirm password: "))) {
             throw new CliException(
                     "The passwords do not match. Nothing was changed.", "Try again.");
         }
-        return chosen;
+        return password;
     }
 
-    static String password(BufferedReader lines, String prompt) throws IOException {
+    static String readPassword(BufferedReader stdin, String prompt) throws IOException {
         var terminal = terminal();
         if (terminal.isEmpty()) {
-            return written(lines);
+            return readRequiredLine(stdin);
         }
         return Optional.ofNullable(terminal.get().readPassword("%s", prompt))
                 .map(String::new)
-                .orElseThrow(LoginCommand::nothing);
+                .orElseThrow(LoginCommand::missingInputError);
     }
 
-    private static String line(BufferedReader lines, String prompt) throws IOException {
+    private static String promptLine(BufferedReader stdin, String prompt) throws IOException {
         var terminal = terminal();
         return terminal.isEmpty()
-                ? written(lines)
+                ? readRequiredLine(stdin)
                 : Optional.ofNullable(terminal.get().readLine("%s", prompt))
                         .map(String::strip)
-                        .orElseThrow(LoginCommand::nothing);
+                        .orElseThrow(LoginCommand::missingInputError);
     }
 
-    private static String written(BufferedReader lines) throws IOException {
-        return Optional.ofNullable(lines.readLine()).orElseThrow(LoginCommand::nothing);
+    private static String readRequiredLine(BufferedReader stdin) throws IOException {
+        return Optional.ofNullable(stdin.readLine()).orElseThrow(LoginCommand::missingInputError);
     }
 
-    private static CliException nothing() {
+    private static CliException missingInputError() {
         return new CliException(
                 "No user name or password was entered.",
                 "Enter them at the prompt, or pass them on stdin, one per line.");
     }
 
-    private static String machine() {
+    private static String localHostName() {
         try {
             return InetAddress.getLocalHost().getHostName();
         } catch (UnknownHostException e) {

@@ -17,11 +17,11 @@ public final class LogoutCommand extends ApiCommand implements Callable<Integer>
 
     @Override
     public Integer call() {
-        return target.run(session -> {
+        return connection.run(session -> {
             // Also when that node is gone, or has ended the login itself.
-            target.forgetLogin();
-            var answer = session.client().change("DELETE", "/session");
-            session.printLine(answer, () -> "You are logged out.");
+            connection.deleteSavedLogin();
+            var response = session.client().sendWithoutBody("DELETE", "/session");
+            session.printLine(response, () -> "You are logged out.");
         });
     }
 }

@@ -6,7 +6,7 @@ import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
-import dev.belay.cli.common.Table;
+import dev.belay.cli.common.TextTable;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -15,24 +15,24 @@ import java.util.Optional;
 /** Reads, prints and removes the backups and snapshots of existing and deleted VMs. */
 public record BackupList(Session session) {
     /** Returns an existing VM's backups and snapshots, including those that cannot be used. */
-    public List<ObjectNode> ofExisting(String vm) throws InterruptedException {
+    public List<ObjectNode> listForVm(String vm) throws InterruptedException {
         try {
-            return read(vm, "?all=true");
+            return fetchBackups(vm, "?all=true");
         } catch (CliException e) {
             if (!e.code().equals("invalid-parameter")) {
                 throw e;
             }
             // Nodes up to 0.3.0 do not know the parameter.
-            return read(vm, "");
+            return fetchBackups(vm, "");
         }
     }
 
     /** Returns those of all deleted VMs, or of the deleted VMs with one name. */
-    public List<ObjectNode> ofDeleted(Optional<String> name) throws InterruptedException {
+    public List<ObjectNode> listForDeletedVms(Optional<String> name) throws InterruptedException {
         var rows = new ArrayList<ObjectNode>();
         for (var vm : deletedVms(name)) {
             for (var row :
-                    read(vm.path("vm").asText(), "?all=true&vmId=" + vm.path("vmId").asText())) {
+                    fetchBackups(vm.path("vm").asText(), "?all=true&vmId=" + vm.path("vmId").asText())) {
                 rows.add(row.put("deleted", vm.path("deleted").asText()));
             }
         }
@@ -40,19 +40,19 @@ public record BackupList(Session session) {
     }
 
     /** Whether the name belongs to no VM now, but to a deleted one that left backups. */
-    public boolean isDeleted(String name) throws InterruptedException {
+    public boolean isDeletedVm(String name) throws InterruptedException {
         return !deletedVms(Optional.of(name)).isEmpty()
                 && session.client().find(ApiPaths.vm(name)).isEmpty();
     }
 
     private List<JsonNode> deletedVms(Optional<String> name) throws InterruptedException {
         return session.client().find("/backups/deleted").stream()
-                .flatMap(answer -> answer.body().valueStream())
+                .flatMap(response -> response.body().valueStream())
                 .filter(vm -> name.isEmpty() || name.get().equals(vm.path("vm").asText()))
                 .toList();
     }
 
-    private List<ObjectNode> read(String vm, String query) throws InterruptedException {
+    private List<ObjectNode> fetchBackups(String vm, String query) throws InterruptedException {
         var rows = new ArrayList<ObjectNode>();
         for (var backup : session.client().get(ApiPaths.vm(vm) + "/backups" + query).body()) {
             rows.add(ApiClient.MAPPER.createObjectNode().put("vm", vm).setAll((ObjectNode) backup));
@@ -60,37 +60,37 @@ public record BackupList(Session session) {
         return rows;
     }
 
-    public static List<ObjectNode> named(List<ObjectNode> rows, String name) {
+    public static List<ObjectNode> filterByName(List<ObjectNode> rows, String name) {
         return rows.stream()
                 .filter(row ->
                         row.path("name").asText().equals(name)
-                                || reference(row).equals(name.replaceFirst("/$", "")))
+                                || directoryOrName(row).equals(name.replaceFirst("/$", "")))
                 .toList();
     }
 
-    private static String reference(JsonNode row) {
-        var folder = row.path("folder").asText();
-        return folder.isEmpty() ? row.path("name").asText() : folder;
+    private static String directoryOrName(JsonNode row) {
+        var directory = row.path("folder").asText();
+        return directory.isEmpty() ? row.path("name").asText() : directory;
     }
 
     /** Removes a listed backup or snapshot, even if its VM has been deleted since. */
-    public ApiClient.Answer remove(JsonNode row) throws InterruptedException {
+    public ApiClient.Response remove(JsonNode row) throws InterruptedException {
         return session.client()
-                .change(
+                .sendWithoutBody(
                         "DELETE",
                         "%s/backups/%s?vmId=%s"
                                 .formatted(
                                         ApiPaths.vm(row.path("vm").asText()),
-                                        ApiPaths.encoded(reference(row)),
+                                        ApiPaths.encode(directoryOrName(row)),
                                         row.path("vmId").asText()));
     }
 
-    /** Prints a table or JSON. Scripts get the unusable snapshots only with {@code all}. */
-    public void print(List<ObjectNode> backups, boolean onlySnapshots, boolean all) {
+    /** Prints a table or JSON. Scripts get the unusable snapshots only with {@code includeUnusable}. */
+    public void print(List<ObjectNode> backups, boolean onlySnapshots, boolean includeUnusable) {
         var rows = ApiClient.MAPPER.createArrayNode();
         backups.stream()
                 .filter(row -> !onlySnapshots || row.path("snapshot").asBoolean())
-                .filter(row -> all || !session.json() || isSaved(row))
+                .filter(row -> includeUnusable || !session.json() || isStoredOnAnyServer(row))
                 .forEach(rows::add);
         if (session.json()) {
             session.println(rows.toString());
@@ -100,9 +100,9 @@ public record BackupList(Session session) {
                             ? "There are no snapshots."
                             : "There are no backups or snapshots on servers that are up.");
         } else {
-            backups.forEach(BackupList::format);
+            backups.forEach(BackupList::formatForTable);
             if (rows.get(0).has("deleted")) {
-                Table.print(
+                TextTable.print(
                         session.out(),
                         rows,
                         "vm",
@@ -117,7 +117,7 @@ public record BackupList(Session session) {
                         .println(
                                 "These belong to deleted VMs. To restore one: belay vm restore <folder>");
             } else {
-                Table.print(
+                TextTable.print(
                         session.out(),
                         rows,
                         "vm",
@@ -132,17 +132,17 @@ public record BackupList(Session session) {
         }
     }
 
-    private static boolean isSaved(JsonNode row) {
+    private static boolean isStoredOnAnyServer(JsonNode row) {
         return !row.path("servers").isEmpty();
     }
 
-    private static void format(ObjectNode row) {
-        for (var time : List.of("created", "deleted")) {
-            if (row.has(time)) {
-                row.put(time, row.path(time).asText().replaceFirst("\\.\\d+", ""));
+    private static void formatForTable(ObjectNode row) {
+        for (var field : List.of("created", "deleted")) {
+            if (row.has(field)) {
+                row.put(field, row.path(field).asText().replaceFirst("\\.\\d+", ""));
             }
         }
-        if (isSaved(row)) {
+        if (isStoredOnAnyServer(row)) {
             row.put("sizeMiB", Math.ceilDiv(row.path("bytes").asLong(), 1 << 20));
             row.put("type", row.hasNonNull("parent") ? "incremental" : "full");
         } else {

@@ -15,22 +15,22 @@ public final class BackupPin implements AutoCloseable {
     private final String path = "/backup-pins/" + UUID.randomUUID();
     private final PeriodicTask renewal;
 
-    public BackupPin(Session session, Path folder) throws InterruptedException {
+    public BackupPin(Session session, Path directory) throws InterruptedException {
         this.session = session;
-        pin(folder);
+        pin(directory);
         renewal =
                 new PeriodicTask(
                         "backup-pin",
-                        "renew the pin of " + folder,
-                        BackupLocks.RENEWAL,
-                        () -> BackupLocks.RENEWAL,
-                        () -> pin(folder));
+                        "renew the pin of " + directory,
+                        BackupLocks.RENEWAL_INTERVAL,
+                        () -> BackupLocks.RENEWAL_INTERVAL,
+                        () -> pin(directory));
         renewal.start();
     }
 
-    private void pin(Path folder) throws InterruptedException {
+    private void pin(Path directory) throws InterruptedException {
         try {
-            session.client().change("PUT", path + "?folder=" + ApiPaths.encoded(folder.toString()));
+            session.client().sendWithoutBody("PUT", path + "?folder=" + ApiPaths.encode(directory.toString()));
         } catch (CliException e) {
             // Nodes up to 0.3.0 have no pins, and the restore checks permissions itself.
             if (!Set.of("unknown-path", "forbidden").contains(e.code())) {
@@ -43,7 +43,7 @@ public final class BackupPin implements AutoCloseable {
     public void close() {
         renewal.close();
         try {
-            session.client().change("DELETE", path);
+            session.client().sendWithoutBody("DELETE", path);
         } catch (CliException _) {
             // The pin expires.
         } catch (InterruptedException _) {

@@ -17,8 +17,8 @@ public final class ImageReadCheck {
     private ImageReadCheck() {}
 
     /** Fails if an image cannot be read; only warns on a machine without qemu-img. */
-    public static void of(BackupDirectory backup, PrintWriter err) throws InterruptedException {
-        for (var image : backup.images()) {
+    public static void verify(BackupDirectory backup, PrintWriter err) throws InterruptedException {
+        for (var image : backup.imageNames()) {
             err.println("Checking that %s is readable …".formatted(image));
             err.flush();
             try {
@@ -26,7 +26,7 @@ public final class ImageReadCheck {
                     throw new CliException(
                             "The backup is damaged: %s cannot be read completely. Nothing was changed."
                                     .formatted(image),
-                            new BackupCheck(err).lastGood(backup));
+                            new BackupVerifier(err).lastGoodBackupHint(backup));
                 }
             } catch (IOException _) {
                 err.println(

@@ -42,25 +42,25 @@ public final class ApiClient implements AutoCloseable {
     public static final ObjectMapper MAPPER = Mappers.PLAIN;
 
     /** The statuses of a node that cannot answer now, or not so many requests; another node may. */
-    private static final Set<Integer> BUSY = Set.of(429, 503);
+    private static final Set<Integer> BUSY_STATUSES = Set.of(429, 503);
 
     /** As long as there are other nodes to ask. */
-    private static final Duration HASTE = Duration.ofSeconds(1);
+    private static final Duration SHORT_CONNECT_TIMEOUT = Duration.ofSeconds(1);
 
     /** Of HTTPS the handshake is part of it, and the first one keeps a busy server calculating. */
-    private static final Duration PATIENCE = Duration.ofSeconds(5);
+    private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
 
     /** The pause before a node that is starting is asked again. */
-    private static final Duration STARTING = Duration.ofMillis(300);
+    private static final Duration STARTUP_RETRY_INTERVAL = Duration.ofMillis(300);
 
     /** Longer than the longest answer that the API allows itself. */
-    private static final Duration ANSWER = Duration.ofSeconds(40);
+    private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(40);
 
     /**
      * No time limit, for answers that never end: from JDK 26 on, a request's time-out ends its
      * answer, too, however much still comes.
      */
-    static final Duration ENDLESS = Duration.ZERO;
+    static final Duration NO_TIMEOUT = Duration.ZERO;
 
     private final HttpClient http;
     private final Optional<String> token;
@@ -72,17 +72,17 @@ public final class ApiClient implements AutoCloseable {
 
     /**
      * @param token the one that all these nodes ask for
-     * @param trust whose certificates are trusted, for nodes with an https address
+     * @param sslContext whose certificates are trusted, for nodes with an https address
      */
-    public ApiClient(List<URI> nodes, Optional<String> token, Optional<SSLContext> trust) {
+    public ApiClient(List<URI> nodes, Optional<String> token, Optional<SSLContext> sslContext) {
         this.nodes = new CopyOnWriteArrayList<>(nodes);
         this.token = token;
-        this.http = http(connecting(nodes.size() > 1, trust.isPresent()), trust);
+        this.http = newHttpClient(connectTimeoutFor(nodes.size() > 1, sslContext.isPresent()), sslContext);
     }
 
-    private static HttpClient http(Duration connectTimeout, Optional<SSLContext> trust) {
+    private static HttpClient newHttpClient(Duration connectTimeout, Optional<SSLContext> sslContext) {
         var builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1);
-        trust.ifPresent(builder::sslContext);
+        sslContext.ifPresent(builder::sslContext);
         return builder.connectTimeout(connectTimeout).build();
     }
 
@@ -91,43 +91,43 @@ public final class ApiClient implements AutoCloseable {
      * Each request has its own connection: a kept one could outlive the node, and reach its
      * successor.
      */
-    public record Direct(Duration connectTimeout, Duration timeout, Optional<SSLContext> trust) {
-        public Direct(Duration connectTimeout, Duration timeout) {
+    public record SingleRequestClient(Duration connectTimeout, Duration timeout, Optional<SSLContext> sslContext) {
+        public SingleRequestClient(Duration connectTimeout, Duration timeout) {
             this(connectTimeout, timeout, Optional.empty());
         }
 
-        public Answer get(URI uri) throws IOException, InterruptedException {
+        public Response get(URI uri) throws IOException, InterruptedException {
             return send("GET", uri, Optional.empty());
         }
 
-        public Answer send(String method, URI uri, Optional<Content> content)
+        public Response send(String method, URI uri, Optional<Content> content)
                 throws IOException, InterruptedException {
-            var request = request(uri, method, content, timeout, Optional.empty());
-            var client = http(connectTimeout, trust);
+            var request = buildRequest(uri, method, content, timeout, Optional.empty());
+            var client = newHttpClient(connectTimeout, sslContext);
             try {
                 var response = client.send(request, BodyHandlers.ofString());
-                return Answer.of(response.statusCode(), response.body(), isCurrent(response));
+                return Response.of(response.statusCode(), response.body(), isCurrent(response));
             } finally {
                 client.shutdownNow();
             }
         }
     }
 
-    static Duration connecting(boolean hasOthers, boolean isSecure) {
-        return hasOthers && !isSecure ? HASTE : PATIENCE;
+    static Duration connectTimeoutFor(boolean hasOtherNodes, boolean usesTls) {
+        return hasOtherNodes && !usesTls ? SHORT_CONNECT_TIMEOUT : CONNECT_TIMEOUT;
     }
 
     /**
      * @param text the answer as it came
      * @param body the same, parsed; missing if it is empty or not JSON
-     * @param current false: only what the node last knew; it may be cut off from those that decide
+     * @param isCurrent false: only what the node last knew; it may be cut off from those that decide
      */
-    public record Answer(int status, String text, JsonNode body, boolean current) {
-        private static Answer of(int status, String text, boolean current) {
+    public record Response(int status, String text, JsonNode body, boolean isCurrent) {
+        private static Response of(int status, String text, boolean isCurrent) {
             try {
-                return new Answer(status, text, MAPPER.readTree(text), current);
+                return new Response(status, text, MAPPER.readTree(text), isCurrent);
             } catch (JsonProcessingException _) {
-                return new Answer(status, text, MissingNode.getInstance(), current);
+                return new Response(status, text, MissingNode.getInstance(), isCurrent);
             }
         }
 
@@ -136,26 +136,26 @@ public final class ApiClient implements AutoCloseable {
         }
     }
 
-    public Answer get(String path) throws InterruptedException {
-        var answer = answer(send("GET", path, Optional.empty(), ANSWER, BodyHandlers.ofString()));
-        return good(answer);
+    public Response get(String path) throws InterruptedException {
+        var response = parse(send("GET", path, Optional.empty(), RESPONSE_TIMEOUT, BodyHandlers.ofString()));
+        return requireSuccess(response);
     }
 
     /** Like {@link #get}, but empty when there is no such thing. */
-    public Optional<Answer> find(String path) throws InterruptedException {
-        var answer = answer(send("GET", path, Optional.empty(), ANSWER, BodyHandlers.ofString()));
-        return answer.status() == 404 ? Optional.empty() : Optional.of(good(answer));
+    public Optional<Response> find(String path) throws InterruptedException {
+        var response = parse(send("GET", path, Optional.empty(), RESPONSE_TIMEOUT, BodyHandlers.ofString()));
+        return response.status() == 404 ? Optional.empty() : Optional.of(requireSuccess(response));
     }
 
     /** Asks once, and waits for nobody who is starting; empty: no node answers. */
-    public Optional<Answer> look(String path) throws InterruptedException {
-        var tried = new ArrayList<String>();
-        var response = ask("GET", path, Optional.empty(), ANSWER, BodyHandlers.ofString(), tried);
-        return response.map(ApiClient::answer);
+    public Optional<Response> tryGet(String path) throws InterruptedException {
+        var failures = new ArrayList<String>();
+        var response = tryEachNode("GET", path, Optional.empty(), RESPONSE_TIMEOUT, BodyHandlers.ofString(), failures);
+        return response.map(ApiClient::parse);
     }
 
     /** From now on asks another node first. False: there is no other. */
-    public boolean askAnother() {
+    public boolean rotateNodes() {
         if (nodes.size() < 2) {
             return false;
         }
@@ -163,37 +163,37 @@ public final class ApiClient implements AutoCloseable {
         return true;
     }
 
-    public Answer change(String method, String path) throws InterruptedException {
-        return good(answer(send(method, path, Optional.empty(), ANSWER, BodyHandlers.ofString())));
+    public Response sendWithoutBody(String method, String path) throws InterruptedException {
+        return requireSuccess(parse(send(method, path, Optional.empty(), RESPONSE_TIMEOUT, BodyHandlers.ofString())));
     }
 
-    public Answer post(String path, JsonNode body) throws InterruptedException {
+    public Response post(String path, JsonNode body) throws InterruptedException {
         return send("POST", path, Content.json(body));
     }
 
-    public Answer send(String method, String path, Content content) throws InterruptedException {
-        return good(
-                answer(send(method, path, Optional.of(content), ANSWER, BodyHandlers.ofString())));
+    public Response send(String method, String path, Content content) throws InterruptedException {
+        return requireSuccess(
+                parse(send(method, path, Optional.of(content), RESPONSE_TIMEOUT, BodyHandlers.ofString())));
     }
 
     /**
      * Who has logged in.
      *
-     * @param word lets them in from now on
+     * @param sessionToken lets them in from now on
      */
-    public record Arrival(JsonNode body, String word) {}
+    public record LoginResult(JsonNode body, String sessionToken) {}
 
     /** Shows a password once. The word comes as a cookie, as browsers get it. */
-    public Arrival logIn(Content content) throws InterruptedException {
+    public LoginResult logIn(Content content) throws InterruptedException {
         var response =
-                send("POST", "/session", Optional.of(content), ANSWER, BodyHandlers.ofString());
-        var body = good(answer(response)).body();
-        var word =
+                send("POST", "/session", Optional.of(content), RESPONSE_TIMEOUT, BodyHandlers.ofString());
+        var body = requireSuccess(parse(response)).body();
+        var sessionToken =
                 response.headers()
                         .firstValue("Set-Cookie")
                         .map(cookie -> cookie.replaceFirst("^[^=]*=", "").replaceFirst(";.*", ""))
                         .orElse("");
-        return new Arrival(body, word);
+        return new LoginResult(body, sessionToken);
     }
 
     /** The body of a request. */
@@ -205,30 +205,30 @@ public final class ApiClient implements AutoCloseable {
     }
 
     /** A text, and the server that it comes from. */
-    public record Text(String text, Optional<String> server) {}
+    public record TextResponse(String text, Optional<String> server) {}
 
-    public Text text(String path) throws InterruptedException {
-        var response = send("GET", path, Optional.empty(), ANSWER, BodyHandlers.ofString());
+    public TextResponse getText(String path) throws InterruptedException {
+        var response = send("GET", path, Optional.empty(), RESPONSE_TIMEOUT, BodyHandlers.ofString());
         if (response.statusCode() >= 400) {
-            good(answer(response));
+            requireSuccess(parse(response));
         }
-        return new Text(response.body(), response.headers().firstValue("Belay-Server"));
+        return new TextResponse(response.body(), response.headers().firstValue("Belay-Server"));
     }
 
     /** An answer that is no text. */
-    public byte[] bytes(String path) throws InterruptedException {
-        var response = send("GET", path, Optional.empty(), ANSWER, BodyHandlers.ofByteArray());
+    public byte[] getBytes(String path) throws InterruptedException {
+        var response = send("GET", path, Optional.empty(), RESPONSE_TIMEOUT, BodyHandlers.ofByteArray());
         if (response.statusCode() >= 400) {
-            check(response.statusCode(), response.body());
+            throwIfError(response.statusCode(), response.body());
         }
         return response.body();
     }
 
     /** Opens a WebSocket at the first node that lets us. */
-    public WebSocket talk(String path, WebSocket.Listener listener) throws InterruptedException {
+    public WebSocket openWebSocket(String path, WebSocket.Listener listener) throws InterruptedException {
         for (var node : nodes) {
-            var builder = http.newWebSocketBuilder().connectTimeout(ANSWER);
-            token.ifPresent(word -> builder.header("Authorization", "Bearer " + word));
+            var builder = http.newWebSocketBuilder().connectTimeout(RESPONSE_TIMEOUT);
+            token.ifPresent(secret -> builder.header("Authorization", "Bearer " + secret));
             // ws for http, wss for https
             var uri = URI.create(url(node, path).replaceFirst("^http", "ws"));
             try {
@@ -244,123 +244,123 @@ public final class ApiClient implements AutoCloseable {
     }
 
     /** Opens an endless answer; the caller closes it. */
-    public BufferedReader lines(String method, String path)
+    public BufferedReader openStream(String method, String path)
             throws IOException, InterruptedException {
-        return lines(method, path, Optional.empty());
+        return openStream(method, path, Optional.empty());
     }
 
-    public BufferedReader lines(String method, String path, Optional<Content> content)
+    public BufferedReader openStream(String method, String path, Optional<Content> content)
             throws IOException, InterruptedException {
-        return lines(send(method, path, content, ENDLESS, BodyHandlers.ofInputStream()));
+        return openStream(send(method, path, content, NO_TIMEOUT, BodyHandlers.ofInputStream()));
     }
 
-    private static BufferedReader lines(HttpResponse<InputStream> response) throws IOException {
+    private static BufferedReader openStream(HttpResponse<InputStream> response) throws IOException {
         if (response.statusCode() != 200) {
             try (var body = response.body()) {
-                check(response.statusCode(), body.readAllBytes());
+                throwIfError(response.statusCode(), body.readAllBytes());
             }
         }
         return new BufferedReader(new InputStreamReader(response.body(), StandardCharsets.UTF_8));
     }
 
     /** Starts long work that continues without this client. The answer is its task. */
-    public Answer startTask(String path) throws IOException, InterruptedException {
-        var request = post(path, ANSWER).header("Prefer", "respond-async");
-        return good(answer(http.send(request.build(), BodyHandlers.ofString())));
+    public Response startTask(String path) throws IOException, InterruptedException {
+        var request = post(path, RESPONSE_TIMEOUT).header("Prefer", "respond-async");
+        return requireSuccess(parse(http.send(request.build(), BodyHandlers.ofString())));
     }
 
     /** Streams a request body of any size, and opens the answer; the caller closes it. */
     public BufferedReader upload(String path, InputStream body, long length)
             throws IOException, InterruptedException {
         var request =
-                post(path, ENDLESS)
+                post(path, NO_TIMEOUT)
                         .header("Content-Type", "application/octet-stream")
                         .POST(
                                 BodyPublishers.fromPublisher(
                                         BodyPublishers.ofInputStream(() -> body), length));
-        return lines(http.send(request.build(), BodyHandlers.ofInputStream()));
+        return openStream(http.send(request.build(), BodyHandlers.ofInputStream()));
     }
 
     /** Finds a node that responds first, because these requests cannot be repeated. */
-    private HttpRequest.Builder post(String path, Duration time) throws InterruptedException {
+    private HttpRequest.Builder post(String path, Duration timeout) throws InterruptedException {
         get("/session");
         var uri = URI.create(url(nodes.getFirst(), path));
         return HttpRequest.newBuilder(
-                request(uri, "POST", Optional.empty(), time, token), (_, _) -> true);
+                buildRequest(uri, "POST", Optional.empty(), timeout, token), (_, _) -> true);
     }
 
     private <T> HttpResponse<T> send(
             String method,
             String path,
             Optional<Content> content,
-            Duration time,
+            Duration timeout,
             BodyHandler<T> handler)
             throws InterruptedException {
         // Where one ends at once, systemd always has another that has just begun.
-        var last = TimeMark.after(StartingNode.USUAL);
-        for (boolean told = false; ; told = true) {
-            var tried = new ArrayList<String>();
-            var answer = ask(method, path, content, time, handler, tried);
-            if (answer.isPresent()) {
-                return answer.get();
+        var deadline = TimeMark.after(StartingNodeDetector.MAX_STARTUP_TIME);
+        for (boolean hasPrintedNotice = false; ; hasPrintedNotice = true) {
+            var failures = new ArrayList<String>();
+            var response = tryEachNode(method, path, content, timeout, handler, failures);
+            if (response.isPresent()) {
+                return response.get();
             }
-            if (last.hasPassed() || nodes.stream().noneMatch(StartingNode::mayBeAt)) {
+            if (deadline.hasPassed() || nodes.stream().noneMatch(StartingNodeDetector::mayBeStartingAt)) {
                 throw new CliException(
-                        "No node is reachable. Tried: " + String.join(", ", tried),
+                        "No node is reachable. Tried: " + String.join(", ", failures),
                         "Start a node, or select a running one with --api <url>, $BELAY_API or --lab <name>.");
             }
-            if (!told) {
+            if (!hasPrintedNotice) {
                 System.err.println("Waiting for the local node to start.");
             }
-            Thread.sleep(STARTING);
+            Thread.sleep(STARTUP_RETRY_INTERVAL);
         }
     }
 
     /**
      * Asks the nodes in turn.
      *
-     * @param tried gets those that do not answer, and why
+     * @param failures gets those that do not answer, and why
      * @return empty: none answers
      */
-    private <T> Optional<HttpResponse<T>> ask(
+    private <T> Optional<HttpResponse<T>> tryEachNode(
             String method,
             String path,
             Optional<Content> content,
-            Duration time,
+            Duration timeout,
             BodyHandler<T> handler,
-            List<String> tried)
+            List<String> failures)
             throws InterruptedException {
-        var last = Optional.<HttpResponse<T>>empty();
+        var fallback = Optional.<HttpResponse<T>>empty();
         for (var node : nodes) {
             try {
                 var uri = URI.create(url(node, path));
-                var response = exchange(request(uri, method, content, time, token), handler);
+                var response = exchange(buildRequest(uri, method, content, timeout, token), handler);
                 // A node without a quorum cannot answer, or only with what it last knew; another
                 // one may. Only questions are asked again.
-                boolean knows = !BUSY.contains(response.statusCode()) && isCurrent(response);
-                if (knows || !method.equals("GET")) {
+                boolean isAuthoritative = !BUSY_STATUSES.contains(response.statusCode()) && isCurrent(response);
+                if (isAuthoritative || !method.equals("GET")) {
                     if (!nodes.getFirst().equals(node)) {
                         nodes.remove(node);
                         nodes.addFirst(node);
                     }
                     return Optional.of(response);
                 }
-                last = last.filter(earlier -> !isCurrent(earlier)).or(() -> Optional.of(response));
+                fallback = fallback.filter(earlier -> !isCurrent(earlier)).or(() -> Optional.of(response));
             } catch (IOException e) {
-                boolean sent =
+                boolean mayHaveBeenSent =
                         !(e instanceof ConnectException
                                 || e instanceof HttpConnectTimeoutException
                                 || e instanceof SSLHandshakeException);
-                if (sent && !method.equals("GET")) {
+                if (mayHaveBeenSent && !method.equals("GET")) {
                     throw new CliException(
                             "The request was sent to %s, but no response arrived (%s). It may or may not have taken effect."
-                                    .formatted(node, reason(e)),
+                                    .formatted(node, describeFailure(e)),
                             "Check before you retry: belay vm list");
                 }
-                tried.add("%s (%s)".formatted(node, reason(e)));
+                failures.add("%s (%s)".formatted(node, describeFailure(e)));
             }
         }
-        return last;
+        return fallback;
     }
 
     /** Sends a request. If the answer has no time limit, it must at least begin in time. */
@@ -369,14 +369,14 @@ public final class ApiClient implements AutoCloseable {
         if (request.timeout().isPresent()) {
             return http.send(request, handler);
         }
-        var answer = http.sendAsync(request, handler);
+        var future = http.sendAsync(request, handler);
         try {
-            return answer.get(ANSWER.toMillis(), TimeUnit.MILLISECONDS);
+            return future.get(RESPONSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException e) {
             throw e.getCause() instanceof IOException cause ? cause : new IOException(e.getCause());
         } catch (TimeoutException e) {
-            answer.cancel(true);
-            throw new HttpTimeoutException("no response within " + ANSWER.toSeconds() + " s");
+            future.cancel(true);
+            throw new HttpTimeoutException("no response within " + RESPONSE_TIMEOUT.toSeconds() + " s");
         }
     }
 
@@ -384,60 +384,60 @@ public final class ApiClient implements AutoCloseable {
         return node.toString().replaceAll("/+$", "") + "/api/v1" + path;
     }
 
-    static HttpRequest request(
+    static HttpRequest buildRequest(
             URI uri,
             String method,
             Optional<Content> content,
-            Duration time,
+            Duration timeout,
             Optional<String> token) {
         var publisher =
-                content.map(c -> BodyPublishers.ofByteArray(c.bytes()))
+                content.map(body -> BodyPublishers.ofByteArray(body.bytes()))
                         .orElseGet(BodyPublishers::noBody);
         var request = HttpRequest.newBuilder(uri).method(method, publisher);
-        if (!time.equals(ENDLESS)) {
-            request.timeout(time);
+        if (!timeout.equals(NO_TIMEOUT)) {
+            request.timeout(timeout);
         }
-        content.ifPresent(c -> request.header("Content-Type", c.type()));
-        token.ifPresent(word -> request.header("Authorization", "Bearer " + word));
+        content.ifPresent(body -> request.header("Content-Type", body.type()));
+        token.ifPresent(secret -> request.header("Authorization", "Bearer " + secret));
         return request.build();
     }
 
-    private static Answer answer(HttpResponse<String> response) {
-        return answer(response.statusCode(), response.body(), isCurrent(response));
+    private static Response parse(HttpResponse<String> response) {
+        return parse(response.statusCode(), response.body(), isCurrent(response));
     }
 
     private static boolean isCurrent(HttpResponse<?> response) {
         return response.headers().firstValue("Belay-Current").filter("false"::equals).isEmpty();
     }
 
-    private static Answer answer(int status, String text, boolean current) {
-        var answer = Answer.of(status, text, current);
-        if (answer.isMalformed()) {
+    private static Response parse(int status, String text, boolean isCurrent) {
+        var response = Response.of(status, text, isCurrent);
+        if (response.isMalformed()) {
             throw new CliException(
                     "The response is not JSON (HTTP status %d).".formatted(status),
                     "Check the address. Another program may be listening on that port.");
         }
-        return answer;
+        return response;
     }
 
-    private static void check(int status, byte[] body) {
-        good(answer(status, new String(body, StandardCharsets.UTF_8), true));
+    private static void throwIfError(int status, byte[] body) {
+        requireSuccess(parse(status, new String(body, StandardCharsets.UTF_8), true));
     }
 
-    private static Answer good(Answer answer) {
-        if (answer.status() < 400) {
-            return answer;
+    private static Response requireSuccess(Response response) {
+        if (response.status() < 400) {
+            return response;
         }
-        var detail = answer.body().path("detail").asText();
+        var detail = response.body().path("detail").asText();
         throw new CliException(
                 detail.isEmpty()
-                        ? "The node returned HTTP status " + answer.status() + "."
+                        ? "The node returned HTTP status " + response.status() + "."
                         : detail,
-                answer.body().path("hint").asText(),
-                answer.body());
+                response.body().path("hint").asText(),
+                response.body());
     }
 
-    private static String reason(IOException e) {
+    private static String describeFailure(IOException e) {
         var message = e.getMessage() == null ? e.getClass().getSimpleName() : e.getMessage();
         return switch (e) {
             case HttpConnectTimeoutException _ -> "connection timed out";

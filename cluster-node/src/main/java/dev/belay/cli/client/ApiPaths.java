@@ -8,25 +8,25 @@ public final class ApiPaths {
     private ApiPaths() {}
 
     public static String vm(String name) {
-        return named("vm", name, "A VM");
+        return resourcePath("vm", name, "A VM");
     }
 
     public static String server(String name) {
-        return named("server", name, "A server");
+        return resourcePath("server", name, "A server");
     }
 
     public static String image(String name) {
-        return named("image", name, "An image");
+        return resourcePath("image", name, "An image");
     }
 
-    private static String named(String group, String name, String subject) {
+    private static String resourcePath(String resourceType, String name, String subject) {
         if (name.isBlank()) {
-            throw new CliException(subject + " name is required.", "See: belay " + group + " list");
+            throw new CliException(subject + " name is required.", "See: belay " + resourceType + " list");
         }
-        return "/" + group + "s/" + encoded(name);
+        return "/" + resourceType + "s/" + encode(name);
     }
 
-    public static String encoded(String text) {
+    public static String encode(String text) {
         return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20");
     }
 }

@@ -28,7 +28,7 @@ public final class CliException extends RuntimeException {
     }
 
     /** Returns the fields that the API refused. */
-    public List<String> fields() {
+    public List<String> invalidFields() {
         return problem.path("faults").findValuesAsText("field");
     }
 

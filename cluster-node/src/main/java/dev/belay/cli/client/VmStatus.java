@@ -7,7 +7,7 @@ import java.util.Set;
 /**
  * The fields of a VM that commands wait on.
  *
- * @param percent how far its sync is; negative if there is none
+ * @param syncPercent how far its sync is; negative if there is none
  */
 public record VmStatus(
         String name,
@@ -18,9 +18,9 @@ public record VmStatus(
         String primary,
         String epoch,
         List<String> diskKinds,
-        int percent) {
+        int syncPercent) {
     /** The states in which the guest runs, whether or not a second server has the VM yet. */
-    public static final Set<String> RUNS = Set.of("Running", "Raising", "Lockstep", "GoingSolo");
+    public static final Set<String> RUNNING_STATES = Set.of("Running", "Raising", "Lockstep", "GoingSolo");
 
     public static VmStatus of(JsonNode vm) {
         return new VmStatus(
@@ -43,7 +43,7 @@ public record VmStatus(
         return level.equals("SYSTEM") || diskKinds.contains("MIRRORED");
     }
 
-    public boolean lacksSecondServer() {
+    public boolean isMissingSecondServer() {
         return protection.equals("DEGRADED") && needsSecondServer();
     }
 }

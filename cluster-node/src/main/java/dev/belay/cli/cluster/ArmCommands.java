@@ -2,7 +2,7 @@ package dev.belay.cli.cluster;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
-import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Environment;
@@ -32,7 +32,7 @@ public final class ArmCommands {
                 required = true,
                 paramLabel = "<time>",
                 description = "Duration, such as 90s, 30m or 2h (maximum: 24h)")
-        private String time = "";
+        private String durationText = "";
 
         @Option(
                 names = "--reason",
@@ -47,15 +47,15 @@ public final class ArmCommands {
 
         @Override
         public Integer call() {
-            var length = Durations.parse(spec, time);
-            return target.run(session -> {
+            var duration = Durations.parse(spec, durationText);
+            return connection.run(session -> {
                 var body = ApiClient.MAPPER.createObjectNode();
-                body.put("forSeconds", length.toSeconds());
+                body.put("forSeconds", duration.toSeconds());
                 body.put("reason", reason);
                 Optional.ofNullable(System.getProperty("user.name"))
                         .filter(name -> !name.isBlank())
                         .ifPresent(name -> body.put("by", name));
-                tell(session, session.client().post("/disarm", body));
+                printState(session, session.client().post("/disarm", body));
             });
         }
     }
@@ -71,26 +71,26 @@ public final class ArmCommands {
 
         @Override
         public Integer call() {
-            return target.run(session -> tell(session, session.client().change("POST", "/arm")));
+            return connection.run(session -> printState(session, session.client().sendWithoutBody("POST", "/arm")));
         }
     }
 
-    private static void tell(Session session, Answer answer) {
+    private static void printState(Session session, Response response) {
         session.printLine(
-                answer,
-                () -> notice(answer.body()).orElse("Armed: automatic failover is enabled."));
+                response,
+                () -> disarmedNotice(response.body()).orElse("Armed: automatic failover is enabled."));
     }
 
     /** What everybody should see while the cluster is disarmed. */
-    public static Optional<String> notice(JsonNode disarm) {
-        return disarm.path("disarmed").asBoolean()
+    public static Optional<String> disarmedNotice(JsonNode disarmState) {
+        return disarmState.path("disarmed").asBoolean()
                 ? Optional.of(
                         "DISARMED until %s by %s: %s. Automatic failover resumes in %d s. To resume it now: belay arm"
                                 .formatted(
-                                        disarm.path("until").asText(),
-                                        disarm.path("by").asText(),
-                                        disarm.path("reason").asText(),
-                                        disarm.path("leftSeconds").asLong()))
+                                        disarmState.path("until").asText(),
+                                        disarmState.path("by").asText(),
+                                        disarmState.path("reason").asText(),
+                                        disarmState.path("leftSeconds").asLong()))
                 : Optional.empty();
     }
 }

@@ -1,13 +1,13 @@
 package dev.belay.cli.cluster;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
-import dev.belay.cli.common.Table;
+import dev.belay.cli.common.TextTable;
 import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.List;
@@ -23,9 +23,9 @@ import picocli.CommandLine.Parameters;
         name = "cluster",
         description = "Manage cluster traffic encryption and node keys.")
 public final class ClusterCommand extends ApiCommand {
-    private static final String ENCRYPTION = "/cluster/encryption";
-    private static final Duration PAUSE = Duration.ofMillis(250);
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final String ENCRYPTION_PATH = "/cluster/encryption";
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     public ClusterCommand(Environment environment) {
         super(environment);
@@ -37,24 +37,24 @@ public final class ClusterCommand extends ApiCommand {
                 "Afterward, only the API and the 'belay join' port are reachable from outside the cluster."
             })
     int encrypt(
-            @Option(names = "--off", description = "Turn encryption off") boolean off,
+            @Option(names = "--off", description = "Turn encryption off") boolean disable,
             @Option(
                             names = "--lost-key",
                             paramLabel = "<node>",
                             description =
                                     "With --off: a node that is down and has lost its data directory")
-                    Optional<String> lostKey) {
-        return target.run(session -> {
-            if (lostKey.isPresent() && !off) {
+                    Optional<String> nodeWithLostKey) {
+        return connection.run(session -> {
+            if (nodeWithLostKey.isPresent() && !disable) {
                 throw new CliException(
                         "A node that has lost its key cannot read encrypted traffic.",
                         "Add --off, then turn encryption on again once the node is back.");
             }
-            var start = TimeMark.now();
-            var query = lostKey.map(node -> "?lostKey=" + ApiPaths.encoded(node));
-            session.client().change(off ? "DELETE" : "POST", ENCRYPTION + query.orElse(""));
-            var answer = await(session, start, off ? ClusterCommand::isOff : ClusterCommand::isOn);
-            session.printLine(answer, () -> outcome(answer.body(), off, start.elapsed()));
+            var startNanos = TimeMark.now();
+            var query = nodeWithLostKey.map(node -> "?lostKey=" + ApiPaths.encode(node));
+            session.client().sendWithoutBody(disable ? "DELETE" : "POST", ENCRYPTION_PATH + query.orElse(""));
+            var response = awaitEncryptionState(session, startNanos, disable ? ClusterCommand::isFullyUnencrypted : ClusterCommand::isFullyEncrypted);
+            session.printLine(response, () -> describeOutcome(response.body(), disable, startNanos.elapsed()));
         });
     }
 
@@ -65,124 +65,124 @@ public final class ClusterCommand extends ApiCommand {
                 "All nodes must be up."
             })
     int newKey(@Parameters(paramLabel = "<node>", description = "Node name") String node) {
-        return target.run(session -> {
-            var start = TimeMark.now();
-            var before = key(session.client().get(ENCRYPTION), node);
-            session.client().change("POST", "/servers/" + ApiPaths.encoded(node) + "/new-key");
+        return connection.run(session -> {
+            var startNanos = TimeMark.now();
+            var oldKey = publicKeyOf(session.client().get(ENCRYPTION_PATH), node);
+            session.client().sendWithoutBody("POST", "/servers/" + ApiPaths.encode(node) + "/new-key");
             session.report(
                     "Distributing the new key to the other nodes. This takes a few seconds …");
             while (true) {
-                var answer = session.client().get(ENCRYPTION);
-                if (!key(answer, node).equals(before)) {
-                    long seconds = start.elapsed().toSeconds();
+                var response = session.client().get(ENCRYPTION_PATH);
+                if (!publicKeyOf(response, node).equals(oldKey)) {
+                    long seconds = startNanos.elapsed().toSeconds();
                     session.printLine(
-                            answer, () -> "%s has a new key (%d s).".formatted(node, seconds));
+                            response, () -> "%s has a new key (%d s).".formatted(node, seconds));
                     return;
                 }
-                if (start.isOlderThan(PATIENCE)) {
+                if (startNanos.isOlderThan(TIMEOUT)) {
                     throw new CliException(
                             "Timed out after %d s: %s is still using its old key."
-                                    .formatted(PATIENCE.toSeconds(), node),
+                                    .formatted(TIMEOUT.toSeconds(), node),
                             "The node keeps retrying. Check its log: journalctl -u belay-node");
                 }
-                Thread.sleep(PAUSE);
+                Thread.sleep(POLL_INTERVAL);
             }
         });
     }
 
-    private static String key(Answer answer, String node) {
-        return answer.body()
+    private static String publicKeyOf(Response response, String node) {
+        return response.body()
                 .path("nodes")
                 .valueStream()
-                .filter(one -> one.path("name").asText().equals(node))
-                .map(one -> one.path("key").asText())
+                .filter(entry -> entry.path("name").asText().equals(node))
+                .map(entry -> entry.path("key").asText())
                 .findFirst()
                 .orElse("");
     }
 
-    private static Answer await(Session session, TimeMark start, Predicate<JsonNode> goal)
+    private static Response awaitEncryptionState(Session session, TimeMark startNanos, Predicate<JsonNode> isDone)
             throws InterruptedException {
-        var told = "";
+        var lastProgress = "";
         while (true) {
-            var answer = session.client().get(ENCRYPTION);
-            boolean isAllThere =
-                    answer.body().path("nodes").valueStream().allMatch(ClusterCommand::answers);
+            var response = session.client().get(ENCRYPTION_PATH);
+            boolean allReachable =
+                    response.body().path("nodes").valueStream().allMatch(ClusterCommand::isReachable);
             // Who is off follows when it is back; the others are as far as they get without it.
-            if (goal.test(answer.body())
-                    || start.isOlderThan(PATIENCE)
-                    || (!isAllThere && areOthersDone(answer.body()))) {
-                return answer;
+            if (isDone.test(response.body())
+                    || startNanos.isOlderThan(TIMEOUT)
+                    || (!allReachable && areReachableNodesDone(response.body()))) {
+                return response;
             }
-            var now = state(answer.body());
-            if (!now.equals(told)) {
-                session.report(now);
-                told = now;
+            var progress = describeProgress(response.body());
+            if (!progress.equals(lastProgress)) {
+                session.report(progress);
+                lastProgress = progress;
             }
-            Thread.sleep(PAUSE);
+            Thread.sleep(POLL_INTERVAL);
         }
     }
 
-    private static boolean isOn(JsonNode state) {
+    private static boolean isFullyEncrypted(JsonNode state) {
         return state.path("closed").asBoolean()
                 && state.path("nodes")
                         .valueStream()
                         .allMatch(node -> node.path("closed").asBoolean());
     }
 
-    private static boolean isOff(JsonNode state) {
+    private static boolean isFullyUnencrypted(JsonNode state) {
         return state.path("nodes")
                 .valueStream()
                 .noneMatch(node ->
                         node.path("encrypted").asBoolean() || node.path("closed").asBoolean());
     }
 
-    private static boolean answers(JsonNode node) {
+    private static boolean isReachable(JsonNode node) {
         return node.path("reachable").asBoolean();
     }
 
-    private static boolean areOthersDone(JsonNode state) {
-        boolean wanted = state.path("wanted").asBoolean();
+    private static boolean areReachableNodesDone(JsonNode state) {
+        boolean isEncryptionDesired = state.path("wanted").asBoolean();
         return state.path("nodes")
                 .valueStream()
-                .filter(ClusterCommand::answers)
+                .filter(ClusterCommand::isReachable)
                 .allMatch(node ->
-                        wanted ? !node.path("key").isNull() : !node.path("closed").asBoolean());
+                        isEncryptionDesired ? !node.path("key").isNull() : !node.path("closed").asBoolean());
     }
 
-    private static String state(JsonNode state) {
-        var speaking = names(state, node -> node.path("encrypted").asBoolean());
-        return speaking.isEmpty()
+    private static String describeProgress(JsonNode state) {
+        var encryptingNodes = nodeNames(state, node -> node.path("encrypted").asBoolean());
+        return encryptingNodes.isEmpty()
                 ? "No node is encrypting all of its cluster traffic"
-                : "Encryption is active on %s".formatted(join(speaking));
+                : "Encryption is active on %s".formatted(join(encryptingNodes));
     }
 
-    private static String outcome(JsonNode state, boolean off, Duration took) {
-        var all = names(state, _ -> true);
-        var away = names(state, node -> !answers(node));
-        var seconds = String.format(Locale.ROOT, "%.0f s", took.toMillis() / 1000.0);
-        if (off ? isOff(state) : isOn(state)) {
-            return off
+    private static String describeOutcome(JsonNode state, boolean disable, Duration elapsed) {
+        var allNodes = nodeNames(state, _ -> true);
+        var unreachable = nodeNames(state, node -> !isReachable(node));
+        var seconds = String.format(Locale.ROOT, "%.0f s", elapsed.toMillis() / 1000.0);
+        if (disable ? isFullyUnencrypted(state) : isFullyEncrypted(state)) {
+            return disable
                     ? "Cluster traffic is no longer encrypted on %s (%s)."
-                            .formatted(join(all), seconds)
+                            .formatted(join(allNodes), seconds)
                     : "Cluster traffic is encrypted on %s (%s). Only the API and the belay join port are reachable from outside the cluster."
-                            .formatted(join(all), seconds);
+                            .formatted(join(allNodes), seconds);
         }
-        if (!away.isEmpty()) {
-            return off
+        if (!unreachable.isEmpty()) {
+            return disable
                     ? "%s %s down. Traffic stays encrypted until all nodes are back."
-                            .formatted(join(away), away.size() == 1 ? "is" : "are")
+                            .formatted(join(unreachable), unreachable.size() == 1 ? "is" : "are")
                     : "%s %s down. Until all nodes are back, encryption is incomplete and the ports stay open. Run this command again to check."
-                            .formatted(join(away), away.size() == 1 ? "is" : "are");
+                            .formatted(join(unreachable), unreachable.size() == 1 ? "is" : "are");
         }
         throw new CliException(
-                "Not all nodes have switched after %s. %s.".formatted(seconds, state(state)),
+                "Not all nodes have switched after %s. %s.".formatted(seconds, describeProgress(state)),
                 "The nodes keep retrying. On the remaining nodes, check journalctl -u belay-node and run belay doctor.");
     }
 
-    private static List<String> names(JsonNode state, Predicate<JsonNode> which) {
+    private static List<String> nodeNames(JsonNode state, Predicate<JsonNode> filter) {
         return state.path("nodes")
                 .valueStream()
-                .filter(which)
+                .filter(filter)
                 .map(node -> node.path("name").asText())
                 .toList();
     }
@@ -197,12 +197,12 @@ public final class ClusterCommand extends ApiCommand {
             description =
                     "Show each node's public key. Compare the output on two nodes to detect tampering in transit.")
     int keys() {
-        return target.run(session -> {
-            var answer = session.client().get(ENCRYPTION);
-            var nodes = answer.body().path("nodes");
+        return connection.run(session -> {
+            var response = session.client().get(ENCRYPTION_PATH);
+            var nodes = response.body().path("nodes");
             session.print(
-                    answer,
-                    () -> Table.print(session.out(), nodes, "name", "key", "encrypted", "closed"));
+                    response,
+                    () -> TextTable.print(session.out(), nodes, "name", "key", "encrypted", "closed"));
         });
     }
 }

@@ -4,9 +4,9 @@ import picocli.CommandLine.Mixin;
 
 /** A top-level command that calls the API. Its subcommands inherit the options of the target. */
 public abstract class ApiCommand {
-    @Mixin public final Target target;
+    @Mixin public final ConnectionOptions connection;
 
     protected ApiCommand(Environment environment) {
-        target = new Target(environment);
+        connection = new ConnectionOptions(environment);
     }
 }

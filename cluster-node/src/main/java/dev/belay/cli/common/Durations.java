@@ -14,28 +14,28 @@ public final class Durations {
     private Durations() {}
 
     /** Parses the value of {@code --for}. */
-    public static Duration parse(CommandSpec spec, String time) {
+    public static Duration parse(CommandSpec spec, String text) {
         try {
             return ConfigFactory.empty()
-                    .withValue("for", ConfigValueFactory.fromAnyRef(time))
+                    .withValue("for", ConfigValueFactory.fromAnyRef(text))
                     .getDuration("for");
         } catch (ConfigException e) {
             throw new ParameterException(
                     spec.commandLine(),
-                    "--for must be a duration such as 90s, 30m or 2h, not '%s'".formatted(time));
+                    "--for must be a duration such as 90s, 30m or 2h, not '%s'".formatted(text));
         }
     }
 
     /** Converts the value of {@code --timeout}. */
-    public static final class Seconds implements ITypeConverter<Integer> {
+    public static final class SecondsConverter implements ITypeConverter<Integer> {
         @Override
-        public Integer convert(String word) {
+        public Integer convert(String text) {
             // Nine digits: any number of seconds that somebody may mean.
-            if (!word.matches("[0-9]{1,9}") || Integer.parseInt(word) == 0) {
+            if (!text.matches("[0-9]{1,9}") || Integer.parseInt(text) == 0) {
                 throw new TypeConversionException(
-                        "must be a number of seconds, 1 or more, not '%s'".formatted(word));
+                        "must be a number of seconds, 1 or more, not '%s'".formatted(text));
             }
-            return Integer.parseInt(word);
+            return Integer.parseInt(text);
         }
     }
 }

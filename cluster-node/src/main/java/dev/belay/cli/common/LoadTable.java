@@ -8,20 +8,20 @@ import picocli.CommandLine.Option;
 
 /** Prints the load history of a VM or server. */
 public final class LoadTable {
-    private static final int RECENT = 12;
+    private static final int RECENT_SAMPLES = 12;
 
     @Option(
             names = "--day",
             description =
                     "Show five-minute averages for the last day. Default: the last two minutes; with --json, the last hour")
-    private boolean day;
+    private boolean showLastDay;
 
     public void print(Session session, String path) throws InterruptedException {
-        var answer = session.client().get(path + "/load?day=" + day);
+        var response = session.client().get(path + "/load?day=" + showLastDay);
         var rows = ApiClient.MAPPER.createArrayNode();
-        answer.body()
+        response.body()
                 .valueStream()
-                .skip(day ? 0 : Math.max(0, answer.body().size() - RECENT))
+                .skip(showLastDay ? 0 : Math.max(0, response.body().size() - RECENT_SAMPLES))
                 .forEach(sample ->
                         rows.addObject()
                                 .put(
@@ -34,20 +34,20 @@ public final class LoadTable {
                                                 Locale.ROOT,
                                                 "%.1f%%",
                                                 sample.path("cpuPercent").asDouble()))
-                                .put("memory", size(sample, "memoryBytes"))
-                                .put("read", size(sample, "diskReadBytes") + "/s")
-                                .put("written", size(sample, "diskWriteBytes") + "/s")
-                                .put("received", size(sample, "networkInBytes") + "/s")
-                                .put("sent", size(sample, "networkOutBytes") + "/s")
-                                .put("free space", size(sample, "diskFreeBytes")));
+                                .put("memory", formatSize(sample, "memoryBytes"))
+                                .put("read", formatSize(sample, "diskReadBytes") + "/s")
+                                .put("written", formatSize(sample, "diskWriteBytes") + "/s")
+                                .put("received", formatSize(sample, "networkInBytes") + "/s")
+                                .put("sent", formatSize(sample, "networkOutBytes") + "/s")
+                                .put("free space", formatSize(sample, "diskFreeBytes")));
         session.print(
-                answer,
+                response,
                 () -> {
                     if (rows.isEmpty()) {
                         session.println(
                                 "No load has been measured yet. Running VMs and servers are sampled every 10 s.");
                     } else {
-                        Table.print(
+                        TextTable.print(
                                 session.out(),
                                 rows,
                                 "time",
@@ -62,7 +62,7 @@ public final class LoadTable {
                 });
     }
 
-    private static String size(JsonNode sample, String field) {
+    private static String formatSize(JsonNode sample, String field) {
         double amount = sample.path(field).asDouble() / 1024;
         int unit = 0;
         for (; amount >= 1024 && unit < 3; unit++) {

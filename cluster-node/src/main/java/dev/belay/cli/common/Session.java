@@ -2,7 +2,7 @@ package dev.belay.cli.common;
 
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
-import dev.belay.job.Progress;
+import dev.belay.job.ProgressLine;
 import java.io.BufferedReader;
 import java.io.Console;
 import java.io.IOException;
@@ -13,30 +13,30 @@ import java.util.function.Supplier;
 
 /** A run of a command: the API that it asks, and where it prints. */
 public record Session(ApiClient client, boolean json, PrintWriter out, PrintWriter err) {
-    private static final String NOT_CURRENT =
+    private static final String STALE_DATA_WARNING =
             "NOT CURRENT: showing the last known state, because the queried node has lost quorum or its disk is stalled. If belay server list shows that most nodes are reachable, run this command on one of them.";
 
-    /** Prints the answer itself with {@code --json}, {@code readable} otherwise. */
-    public void print(ApiClient.Answer answer, Runnable readable) {
-        if (!answer.current()) {
-            report(NOT_CURRENT);
+    /** Prints the answer itself with {@code --json}, {@code textPrinter} otherwise. */
+    public void print(ApiClient.Response response, Runnable textPrinter) {
+        if (!response.isCurrent()) {
+            report(STALE_DATA_WARNING);
         }
         if (json) {
-            out.println(answer.text());
+            out.println(response.text());
         } else {
-            readable.run();
+            textPrinter.run();
         }
         out.flush();
     }
 
     /** Like {@link #print}, for one readable line. */
-    public void printLine(ApiClient.Answer answer, Supplier<String> line) {
-        print(answer, () -> println(line.get()));
+    public void printLine(ApiClient.Response response, Supplier<String> line) {
+        print(response, () -> println(line.get()));
     }
 
     /** Like {@link #print}, for a table of the answer's elements. */
-    public void printTable(ApiClient.Answer answer, String... columns) {
-        print(answer, () -> Table.print(out, answer.body(), columns));
+    public void printTable(ApiClient.Response response, String... columns) {
+        print(response, () -> TextTable.print(out, response.body(), columns));
     }
 
     public void println(String line) {
@@ -56,41 +56,41 @@ public record Session(ApiClient client, boolean json, PrintWriter out, PrintWrit
     /**
      * Starts a long operation, and reports its progress and warnings on stderr.
      *
-     * @param warning the prefix of a warning
-     * @param failure the prefix of the error, if the operation fails
+     * @param warningPrefix the prefix of a warning
+     * @param failurePrefix the prefix of the error, if the operation fails
      * @return the last line; empty if the connection ended before it
      */
-    public Optional<Progress> follow(
-            String method, String path, String name, String warning, String failure)
+    public Optional<ProgressLine> followProgress(
+            String method, String path, String label, String warningPrefix, String failurePrefix)
             throws IOException, InterruptedException {
-        try (var lines = client.lines(method, path)) {
-            return follow(lines, name, warning, failure);
+        try (var lines = client.openStream(method, path)) {
+            return followProgress(lines, label, warningPrefix, failurePrefix);
         }
     }
 
-    public Optional<Progress> follow(
-            BufferedReader lines, String name, String warning, String failure) throws IOException {
-        var printer = new ProgressPrinter(text -> report(name + ": " + text));
+    public Optional<ProgressLine> followProgress(
+            BufferedReader lines, String label, String warningPrefix, String failurePrefix) throws IOException {
+        var printer = new ProgressPrinter(text -> report(label + ": " + text));
         for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-            var step = Progress.parse(line);
-            if (step.error().isPresent()) {
-                throw new CliException(failure + step.error().get(), "");
+            var update = ProgressLine.parse(line);
+            if (update.error().isPresent()) {
+                throw new CliException(failurePrefix + update.error().get(), "");
             }
-            step.warning().ifPresent(text -> err.println(warning + text));
-            if (step.done()) {
-                return Optional.of(step);
+            update.warning().ifPresent(text -> err.println(warningPrefix + text));
+            if (update.done()) {
+                return Optional.of(update);
             }
-            if (step.warning().isEmpty()) {
-                printer.print(step);
+            if (update.warning().isEmpty()) {
+                printer.print(update);
             }
         }
         return Optional.empty();
     }
 
-    /** Like {@link #follow}, for an operation whose end must be seen. */
-    public Progress finish(BufferedReader lines, String name) throws IOException {
+    /** Like {@link #followProgress}, for an operation whose end must be seen. */
+    public ProgressLine followToCompletion(BufferedReader lines, String label) throws IOException {
         try (lines) {
-            return follow(lines, name, "WARNING: ", "")
+            return followProgress(lines, label, "WARNING: ", "")
                     .orElseThrow(() ->
                             new CliException(
                                     "Lost the connection before the operation finished.",
@@ -102,7 +102,7 @@ public record Session(ApiClient client, boolean json, PrintWriter out, PrintWrit
     public void confirm(String question) {
         var terminal = Optional.ofNullable(System.console()).filter(Console::isTerminal);
         if (terminal.map(console -> console.readLine("%s [y/N] ", question))
-                .filter(answer -> answer.strip().matches("(?i)y|yes"))
+                .filter(input -> input.strip().matches("(?i)y|yes"))
                 .isEmpty()) {
             throw new CliException(
                     terminal.isEmpty()

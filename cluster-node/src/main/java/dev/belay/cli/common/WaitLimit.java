@@ -9,22 +9,22 @@ import org.jspecify.annotations.Nullable;
  */
 public final class WaitLimit {
     private final Duration limit;
-    private final boolean countsCopying;
-    private Duration counted = Duration.ZERO;
-    private Duration previous = Duration.ZERO;
+    private final boolean includesCopyTime;
+    private Duration countedTime = Duration.ZERO;
+    private Duration previousElapsed = Duration.ZERO;
 
-    public WaitLimit(@Nullable Integer givenSeconds, int defaultSeconds) {
-        this.limit = Duration.ofSeconds(givenSeconds == null ? defaultSeconds : givenSeconds);
-        this.countsCopying = givenSeconds != null;
+    public WaitLimit(@Nullable Integer explicitSeconds, int defaultSeconds) {
+        this.limit = Duration.ofSeconds(explicitSeconds == null ? defaultSeconds : explicitSeconds);
+        this.includesCopyTime = explicitSeconds != null;
     }
 
     /** Call it after each poll, with the time since the wait began. */
     public boolean isExceeded(Duration elapsed, boolean isCopying) {
-        if (countsCopying || !isCopying) {
-            counted = counted.plus(elapsed.minus(previous));
+        if (includesCopyTime || !isCopying) {
+            countedTime = countedTime.plus(elapsed.minus(previousElapsed));
         }
-        previous = elapsed;
-        return counted.compareTo(limit) >= 0;
+        previousElapsed = elapsed;
+        return countedTime.compareTo(limit) >= 0;
     }
 
     public long seconds() {

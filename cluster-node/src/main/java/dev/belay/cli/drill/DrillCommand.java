@@ -2,13 +2,13 @@ package dev.belay.cli.drill;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
-import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
-import dev.belay.cli.common.Table;
+import dev.belay.cli.common.TextTable;
 import dev.belay.cli.status.StatusCommands;
 import dev.belay.os.TimeMark;
 import java.io.PrintWriter;
@@ -32,10 +32,10 @@ import picocli.CommandLine.Spec;
             "Without <server>, shows the latest results and the drill schedule."
         })
 public final class DrillCommand extends ApiCommand implements Callable<Integer> {
-    private static final Duration PAUSE = Duration.ofMillis(500);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
     /** Longer than a node watches a drill. */
-    private static final Duration PATIENCE = Duration.ofMinutes(5);
+    private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
     @Spec
     private CommandSpec spec;
@@ -50,19 +50,19 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
                 "month: drill each server once a month, each on a different day, unless a VM would stay down.",
                 "never: remove the schedule"
             })
-    private String every = "";
+    private String frequency = "";
 
     @Option(
             names = "--at",
             paramLabel = "<time>",
             description = "With --every month: local time of day, such as 03:00")
-    private String at = "";
+    private String timeOfDay = "";
 
     @Option(
             names = "--switch-off",
             description =
                     "Allow the fence agent to power off the server. You must power it on again yourself")
-    private boolean switchOff;
+    private boolean allowPowerOff;
 
     public DrillCommand(Environment environment) {
         super(environment);
@@ -70,48 +70,48 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
 
     @Override
     public Integer call() {
-        if (!every.isEmpty() || !at.isEmpty()) {
-            return plan();
+        if (!frequency.isEmpty() || !timeOfDay.isEmpty()) {
+            return updateSchedule();
         }
-        return server.isEmpty() ? target.run(DrillSchedule::show) : drill();
+        return server.isEmpty() ? connection.run(DrillScheduleEditor::show) : runDrill();
     }
 
-    private int plan() {
-        var fault =
+    private int updateSchedule() {
+        var error =
                 !server.isEmpty()
                         ? "--every applies to all servers. Remove '%s'".formatted(server)
-                        : every.equals("month") && at.isEmpty()
+                        : frequency.equals("month") && timeOfDay.isEmpty()
                                 ? "--every month requires a time of day, such as --at 03:00"
-                                : every.equals("never") && !at.isEmpty()
+                                : frequency.equals("never") && !timeOfDay.isEmpty()
                                         ? "--at cannot be used with --every never"
-                                        : every.equals("month") || every.equals("never")
+                                        : frequency.equals("month") || frequency.equals("never")
                                                 ? ""
                                                 : "--every must be month or never, not '%s'"
-                                                        .formatted(every);
-        if (!fault.isEmpty()) {
-            throw new ParameterException(spec.commandLine(), fault);
+                                                        .formatted(frequency);
+        if (!error.isEmpty()) {
+            throw new ParameterException(spec.commandLine(), error);
         }
-        return target.run(session -> {
-            if (every.equals("month")) {
-                DrillSchedule.plan(session, at, switchOff);
+        return connection.run(session -> {
+            if (frequency.equals("month")) {
+                DrillScheduleEditor.enable(session, timeOfDay, allowPowerOff);
             } else {
-                DrillSchedule.end(session);
+                DrillScheduleEditor.disable(session);
             }
         });
     }
 
-    private int drill() {
-        return target.run(session -> {
+    private int runDrill() {
+        return connection.run(session -> {
             var path = ApiPaths.server(server) + "/drill";
             // The server itself hears nobody meanwhile.
             if (session.client().get("/overview").body().path("node").asText().equals(server)) {
-                session.client().askAnother();
+                session.client().rotateNodes();
             }
-            var query = switchOff ? "?switchOff=true" : "";
-            var over = untilOver(session, path, session.client().change("POST", path + query));
-            var result = over.body().path("sentence").asText() + ".";
-            session.print(over, () -> tell(session.out(), over.body()));
-            if (!over.body().path("asForecast").asBoolean()) {
+            var query = allowPowerOff ? "?switchOff=true" : "";
+            var finalStatus = awaitCompletion(session, path, session.client().sendWithoutBody("POST", path + query));
+            var result = finalStatus.body().path("sentence").asText() + ".";
+            session.print(finalStatus, () -> printResults(session.out(), finalStatus.body()));
+            if (!finalStatus.body().path("asForecast").asBoolean()) {
                 throw new CliException(
                         result, "For the failover timeline: belay vm failovers <name>");
             }
@@ -121,51 +121,51 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
         });
     }
 
-    private static Answer untilOver(Session session, String path, Answer begun)
+    private static Response awaitCompletion(Session session, String path, Response initialStatus)
             throws InterruptedException {
-        var start = TimeMark.now();
-        var told = "";
-        var answer = begun;
-        while (!isOver(answer.body())) {
-            var sentence = answer.body().path("sentence").asText();
-            var elapsed = start.elapsed();
-            if (!sentence.equals(told)) {
-                told = sentence;
-                session.report(elapsed, sentence);
+        var startNanos = TimeMark.now();
+        var lastMessage = "";
+        var response = initialStatus;
+        while (!isFinished(response.body())) {
+            var message = response.body().path("sentence").asText();
+            var elapsed = startNanos.elapsed();
+            if (!message.equals(lastMessage)) {
+                lastMessage = message;
+                session.report(elapsed, message);
             }
-            Thread.sleep(PAUSE);
-            var next = session.client().get(path);
-            boolean knows = !next.body().path("stage").isNull();
-            if (knows) {
-                answer = next;
+            Thread.sleep(POLL_INTERVAL);
+            var latestResponse = session.client().get(path);
+            boolean isTracked = !latestResponse.body().path("stage").isNull();
+            if (isTracked) {
+                response = latestResponse;
             }
-            if (elapsed.compareTo(PATIENCE) > 0 || (!knows && !session.client().askAnother())) {
+            if (elapsed.compareTo(TIMEOUT) > 0 || (!isTracked && !session.client().rotateNodes())) {
                 throw new CliException(
                         "The node that started the drill is no longer tracking it.",
                         "The server will rejoin automatically. To see what happened to a VM: belay vm failovers <name>");
             }
         }
-        return answer;
+        return response;
     }
 
-    private static boolean isOver(JsonNode drill) {
+    private static boolean isFinished(JsonNode drill) {
         return !drill.path("asForecast").isNull();
     }
 
-    private static void tell(PrintWriter out, JsonNode drill) {
+    private static void printResults(PrintWriter out, JsonNode drill) {
         var rows = ApiClient.MAPPER.createArrayNode();
-        for (var trial : drill.path("vms")) {
+        for (var vm : drill.path("vms")) {
             rows.addObject()
-                    .put("vm", trial.path("vm").asText())
-                    .put("predicted", inWords(trial.path("forecast")))
-                    .put("measured", inWords(trial.path("measured")));
+                    .put("vm", vm.path("vm").asText())
+                    .put("predicted", describeOutcome(vm.path("forecast")))
+                    .put("measured", describeOutcome(vm.path("measured")));
         }
         if (!rows.isEmpty()) {
-            Table.print(out, rows, "vm", "predicted", "measured");
+            TextTable.print(out, rows, "vm", "predicted", "measured");
         }
     }
 
-    private static String inWords(JsonNode fate) {
-        return fate.isNull() ? "stopped or deleted" : StatusCommands.WhatIfCommand.outcome(fate);
+    private static String describeOutcome(JsonNode outcome) {
+        return outcome.isNull() ? "stopped or deleted" : StatusCommands.WhatIfCommand.describeOutcome(outcome);
     }
 }

@@ -7,8 +7,8 @@ import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
-import dev.belay.cli.common.Table;
-import dev.belay.job.Progress;
+import dev.belay.cli.common.TextTable;
+import dev.belay.job.ProgressLine;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
         name = "image",
         description = "Manage disk images and ISOs, which are replicated to all servers.")
 public final class ImageCommand extends ApiCommand {
-    private static final String NAME = "Image name";
+    private static final String NAME_HELP = "Image name";
 
     public ImageCommand(Environment environment) {
         super(environment);
@@ -40,7 +40,7 @@ public final class ImageCommand extends ApiCommand {
                             paramLabel = "<file>",
                             description =
                                     "Path of the file on the queried server, or an HTTP or HTTPS URL for that server to download")
-                    String file,
+                    String source,
             @Option(
                             names = "--upload",
                             description = "The file is on this machine, not on the server")
@@ -62,13 +62,13 @@ public final class ImageCommand extends ApiCommand {
                             description =
                                     "Allow a URL on a loopback, link-local or cluster node address. Requires the admin role")
                     boolean allowLocal) {
-        boolean isUrl = file.matches("[a-z]+://.*");
+        boolean isUrl = source.matches("[a-z]+://.*");
         var path =
-                Path.of(isUrl ? file.replaceFirst("[?#].*", "") : file)
+                Path.of(isUrl ? source.replaceFirst("[?#].*", "") : source)
                         .toAbsolutePath()
                         .normalize();
-        var called = name.orElseGet(() -> proposal(path));
-        return target.run(session -> {
+        var imageName = name.orElseGet(() -> defaultName(path));
+        return connection.run(session -> {
             if (allowLocal && !isUrl) {
                 throw new CliException("--allow-local applies only to a URL.", "Omit the option.");
             }
@@ -78,29 +78,29 @@ public final class ImageCommand extends ApiCommand {
                         "--sha256 must be 64 hexadecimal digits.",
                         "Copy the publisher's SHA-256 checksum, without the file name.");
             }
-            var request =
-                    ApiPaths.image(called)
+            var requestPath =
+                    ApiPaths.image(imageName)
                             + (isUrl
-                                    ? "?url=" + ApiPaths.encoded(file)
-                                    : "?from=" + ApiPaths.encoded(path.toString()))
+                                    ? "?url=" + ApiPaths.encode(source)
+                                    : "?from=" + ApiPaths.encode(path.toString()))
                             + sha256.map(hex -> "&sha256=" + hex).orElse("")
                             + (allowLocal ? "&allowLocal=true" : "");
-            var done =
+            var completion =
                     upload
-                            ? upload(session, path, called, sha256)
-                            : session.follow("PUT", request, called, "WARNING: ", "Import failed: ")
+                            ? upload(session, path, imageName, sha256)
+                            : session.followProgress("PUT", requestPath, imageName, "WARNING: ", "Import failed: ")
                                     .orElseThrow(() ->
                                             new CliException(
                                                     "Lost the connection to the server that was importing the image.",
                                                     "Check belay image list, and retry if the image is missing."));
             var result =
                     "%s was imported on server %s and will be replicated to the other servers. To check progress: belay image list"
-                            .formatted(done.result().path("name").asText(), done.server());
-            session.println(session.json() ? done.text() : result);
+                            .formatted(completion.result().path("name").asText(), completion.server());
+            session.println(session.json() ? completion.toJson() : result);
         });
     }
 
-    private static Progress upload(Session session, Path file, String name, Optional<String> sha256)
+    private static ProgressLine upload(Session session, Path file, String name, Optional<String> sha256)
             throws IOException, InterruptedException {
         long length = file.toFile().length();
         if (!Files.isReadable(file) || !Files.isRegularFile(file) || length == 0) {
@@ -109,26 +109,26 @@ public final class ImageCommand extends ApiCommand {
                     "With --upload, specify a file on this machine.");
         }
         var reported = new AtomicInteger();
-        var sent =
-                Checksum.bytesOf(
+        var onBytesSent =
+                Checksum.cumulativeProgress(
                         length,
-                        now -> {
-                            if (now.percent() > reported.getAndSet(now.percent())) {
+                        progress -> {
+                            if (progress.percent() > reported.getAndSet(progress.percent())) {
                                 session.report(
                                         "Uploading %s: %d%% (%s)"
-                                                .formatted(name, now.percent(), now.text()));
+                                                .formatted(name, progress.percent(), progress.text()));
                             }
                         });
         try (var in =
                 new FilterInputStream(Files.newInputStream(file)) {
                     @Override
-                    public int read(byte[] buffer, int offset, int most) throws IOException {
-                        int n = super.read(buffer, offset, most);
-                        sent.accept(Math.max(0, n));
+                    public int read(byte[] buffer, int offset, int maxLength) throws IOException {
+                        int n = super.read(buffer, offset, maxLength);
+                        onBytesSent.accept(Math.max(0, n));
                         return n;
                     }
                 }) {
-            return session.finish(
+            return session.followToCompletion(
                     session.client()
                             .upload(
                                     ApiPaths.image(name)
@@ -141,7 +141,7 @@ public final class ImageCommand extends ApiCommand {
     }
 
     /** Without what tells the format, and what no name may have. */
-    private static String proposal(Path file) {
+    private static String defaultName(Path file) {
         return String.valueOf(file.getFileName())
                 .replaceAll("(?i)\\.(qcow2|raw|img|iso|vmdk|vhdx?|vdi|qed|hdd|qcow)$", "")
                 .replaceAll("[^A-Za-z0-9._-]+", "-")
@@ -151,47 +151,47 @@ public final class ImageCommand extends ApiCommand {
     @Command(
             description = "List images, the servers that store them and the VMs that use them.")
     int list() {
-        return target.run(session -> {
-            var answer = session.client().get("/images");
+        return connection.run(session -> {
+            var response = session.client().get("/images");
             session.print(
-                    answer,
+                    response,
                     () -> {
-                        if (answer.body().isEmpty()) {
+                        if (response.body().isEmpty()) {
                             session.println(
                                     "There are no images. To add one: belay image add <file>");
                             return;
                         }
-                        Table.print(
+                        TextTable.print(
                                 session.out(),
-                                answer.body(),
+                                response.body(),
                                 "name",
                                 "medium",
                                 "sizeMiB",
                                 "servers",
                                 "vms");
-                        for (var image : answer.body()) {
-                            image.path("lacking").forEach(lack -> tellLack(session, image, lack));
+                        for (var image : response.body()) {
+                            image.path("lacking").forEach(missingCopy -> printMissingCopy(session, image, missingCopy));
                         }
                     });
         });
     }
 
-    private static void tellLack(Session session, JsonNode image, JsonNode lack) {
+    private static void printMissingCopy(Session session, JsonNode image, JsonNode missingCopy) {
         session.println(
                 "%s does not have %s yet: %s"
                         .formatted(
-                                lack.path("server").asText(),
+                                missingCopy.path("server").asText(),
                                 image.path("name").asText(),
-                                lack.path("why").asText()));
+                                missingCopy.path("why").asText()));
     }
 
     @Command(
             description = "Remove an image from all servers. Fails if a VM uses it.")
-    int remove(@Parameters(paramLabel = "<name>", description = NAME) String name) {
-        return target.run(session -> {
-            var answer = session.client().change("DELETE", ApiPaths.image(name));
+    int remove(@Parameters(paramLabel = "<name>", description = NAME_HELP) String name) {
+        return connection.run(session -> {
+            var response = session.client().sendWithoutBody("DELETE", ApiPaths.image(name));
             session.printLine(
-                    answer,
+                    response,
                     () -> name + ": removed. The servers will delete their copies in a minute.");
         });
     }

@@ -1,7 +1,7 @@
 package dev.belay.cli.server;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
@@ -21,99 +21,99 @@ import java.util.StringJoiner;
  * The node that is asked may lag behind what was just ordered: nothing is concluded before it shows
  * that.
  *
- * @param restart whether it was also ordered that VMs be restarted
+ * @param restartVms whether it was also ordered that VMs be restarted
  */
 public record EvacuationProgress(
-        Session session, String path, String name, boolean restart, WaitLimit limit) {
-    private static final Duration PAUSE = Duration.ofMillis(250);
-    private static final Duration BYTES_INTERVAL = Duration.ofSeconds(10);
-    public static final Set<String> AWAY = Set.of("unreachable", "fencing", "fenced", "frozen");
+        Session session, String path, String serverName, boolean restartVms, WaitLimit limit) {
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
+    private static final Duration TRANSFER_REPORT_INTERVAL = Duration.ofSeconds(10);
+    public static final Set<String> DOWN_STATES = Set.of("unreachable", "fencing", "fenced", "frozen");
 
     /** A VM that has left finds out within this time whether a second server takes it. */
-    public static final Duration SEARCH = Duration.ofSeconds(5);
+    public static final Duration SECONDARY_SEARCH_TIMEOUT = Duration.ofSeconds(5);
 
     /**
      * VMs are not said to stay before nothing has moved for this long: another server that is back
      * just now takes them a moment later. One that may still be booting gets more time.
      */
-    private static final Duration SETTLING = Duration.ofSeconds(3);
+    private static final Duration STALL_TIMEOUT = Duration.ofSeconds(3);
 
-    private static final Duration COMING_BACK = Duration.ofSeconds(30);
+    private static final Duration STALL_TIMEOUT_IF_SERVER_DOWN = Duration.ofSeconds(30);
 
-    Answer untilEmpty() throws InterruptedException {
-        var start = TimeMark.now();
-        var moving = start;
-        Map<String, String> told = new LinkedHashMap<>();
-        var seen = new HashSet<String>();
-        var awaited = new HashSet<List<String>>();
-        boolean begun = false;
+    Response awaitEvacuated() throws InterruptedException {
+        var startNanos = TimeMark.now();
+        var lastProgressNanos = startNanos;
+        Map<String, String> reasonsByRemainingVm = new LinkedHashMap<>();
+        var seenVms = new HashSet<String>();
+        var reportedDownServers = new HashSet<List<String>>();
+        boolean hasSeenMaintenance = false;
         boolean isCopying = false;
-        var reported = Duration.ZERO;
+        var lastTransferReport = Duration.ZERO;
         while (true) {
-            var answer = session.client().get(path);
-            var maintenance = answer.body().path("maintenance");
-            if (maintenance.isNull() && begun) {
+            var response = session.client().get(path);
+            var maintenance = response.body().path("maintenance");
+            if (maintenance.isNull() && hasSeenMaintenance) {
                 throw new CliException(
-                        "Someone else took server '%s' out of maintenance mode.".formatted(name),
+                        "Someone else took server '%s' out of maintenance mode.".formatted(serverName),
                         "To see who: belay events");
             }
-            begun |= !maintenance.isNull();
-            var elapsed = start.elapsed();
-            if (isAsOrdered(maintenance)) {
-                told = tellChanges(told, left(maintenance), elapsed);
-                seen.addAll(told.keySet());
+            hasSeenMaintenance |= !maintenance.isNull();
+            var elapsed = startNanos.elapsed();
+            if (reflectsRequest(maintenance)) {
+                reasonsByRemainingVm = reportChanges(reasonsByRemainingVm, remainingVms(maintenance), elapsed);
+                seenVms.addAll(reasonsByRemainingVm.keySet());
                 if (maintenance.path("empty").asBoolean()) {
-                    return withThoseThatAreAlone(answer, seen);
+                    return awaitUnprotectedVmList(response, seenVms);
                 }
-                var away = staying(maintenance) == told.size() ? away() : List.<String>of();
-                if (staying(maintenance) < told.size()) {
-                    moving = TimeMark.now();
-                } else if (moving.isOlderThan(away.isEmpty() ? SETTLING : COMING_BACK)) {
-                    throw held("Server '%s' could not be fully evacuated".formatted(name), told);
+                var downServers = countStuckVms(maintenance) == reasonsByRemainingVm.size() ? downServers() : List.<String>of();
+                if (countStuckVms(maintenance) < reasonsByRemainingVm.size()) {
+                    lastProgressNanos = TimeMark.now();
+                } else if (lastProgressNanos.isOlderThan(downServers.isEmpty() ? STALL_TIMEOUT : STALL_TIMEOUT_IF_SERVER_DOWN)) {
+                    throw incompleteEvacuationError("Server '%s' could not be fully evacuated".formatted(serverName), reasonsByRemainingVm);
                 }
-                if (!away.isEmpty() && awaited.add(away)) {
+                if (!downServers.isEmpty() && reportedDownServers.add(downServers)) {
                     session.report(
                             elapsed,
                             "waiting for %s, which may be coming back"
-                                    .formatted(String.join(", ", away)));
+                                    .formatted(String.join(", ", downServers)));
                 }
             }
-            if (elapsed.minus(reported).compareTo(BYTES_INTERVAL) >= 0) {
-                reported = elapsed;
-                isCopying = reportTransfers(told.keySet(), elapsed);
+            if (elapsed.minus(lastTransferReport).compareTo(TRANSFER_REPORT_INTERVAL) >= 0) {
+                lastTransferReport = elapsed;
+                isCopying = reportTransfers(reasonsByRemainingVm.keySet(), elapsed);
             }
             if (limit.isExceeded(elapsed, isCopying)) {
-                throw held(
+                throw incompleteEvacuationError(
                         "Server '%s' is still not evacuated after %d s"
-                                .formatted(name, limit.seconds()),
-                        told);
+                                .formatted(serverName, limit.seconds()),
+                        reasonsByRemainingVm);
             }
-            Thread.sleep(PAUSE);
+            Thread.sleep(POLL_INTERVAL);
         }
     }
 
     /** Returns whether any of these VMs is being copied, or is queued for that. */
     private boolean reportTransfers(Set<String> vms, Duration elapsed) throws InterruptedException {
-        boolean found = false;
+        boolean hasTransfer = false;
         for (var vm : session.client().get("/vms").body()) {
             var vmName = vm.path("name").asText();
             if (vms.contains(vmName) && vm.hasNonNull("transfer")) {
                 session.report(elapsed, vmName + ": " + vm.path("explanation").asText());
-                found = true;
+                hasTransfer = true;
             }
         }
-        return found;
+        return hasTransfer;
     }
 
     /** Other servers that ran before and do not now. */
-    private List<String> away() throws InterruptedException {
+    private List<String> downServers() throws InterruptedException {
         return session.client()
                 .get("/servers")
                 .body()
                 .valueStream()
-                .filter(node -> !node.path("name").asText().equals(name))
+                .filter(node -> !node.path("name").asText().equals(serverName))
                 .filter(node -> node.path("role").asText().equals("server"))
-                .filter(node -> AWAY.contains(node.path("state").asText()))
+                .filter(node -> DOWN_STATES.contains(node.path("state").asText()))
                 .map(node -> node.path("name").asText())
                 .toList();
     }
@@ -122,48 +122,48 @@ public record EvacuationProgress(
      * Waits a little for the names of VMs without a second server: that the last VM has left is
      * known before it is that nobody takes its second copy.
      */
-    private Answer withThoseThatAreAlone(Answer empty, Set<String> left)
+    private Response awaitUnprotectedVmList(Response initialResponse, Set<String> evacuatedVms)
             throws InterruptedException {
-        var start = TimeMark.now();
-        var answer = empty;
+        var startNanos = TimeMark.now();
+        var response = initialResponse;
         while (true) {
-            var told = new HashSet<String>();
-            answer.body()
+            var unprotected = new HashSet<String>();
+            response.body()
                     .path("maintenance")
                     .path("unprotected")
-                    .forEach(vm -> told.add(vm.asText()));
+                    .forEach(vm -> unprotected.add(vm.asText()));
             boolean searching = false;
-            for (var vm : left) {
-                searching |= !told.contains(vm) && isAlone(vm);
+            for (var vm : evacuatedVms) {
+                searching |= !unprotected.contains(vm) && isMissingSecondServer(vm);
             }
-            if (!searching || start.isOlderThan(SEARCH)) {
-                return answer;
+            if (!searching || startNanos.isOlderThan(SECONDARY_SEARCH_TIMEOUT)) {
+                return response;
             }
-            Thread.sleep(PAUSE);
-            answer = session.client().get(path);
+            Thread.sleep(POLL_INTERVAL);
+            response = session.client().get(path);
         }
     }
 
-    private boolean isAlone(String vm) throws InterruptedException {
+    private boolean isMissingSecondServer(String vm) throws InterruptedException {
         return session.client()
                 .find(ApiPaths.vm(vm))
-                .filter(answer -> VmStatus.of(answer.body()).lacksSecondServer())
+                .filter(response -> VmStatus.of(response.body()).isMissingSecondServer())
                 .isPresent();
     }
 
-    private boolean isAsOrdered(JsonNode maintenance) {
-        return !maintenance.isNull() && (maintenance.path("restartVms").asBoolean() || !restart);
+    private boolean reflectsRequest(JsonNode maintenance) {
+        return !maintenance.isNull() && (maintenance.path("restartVms").asBoolean() || !restartVms);
     }
 
-    private static Map<String, String> left(JsonNode maintenance) {
-        var left = new LinkedHashMap<String, String>();
+    private static Map<String, String> remainingVms(JsonNode maintenance) {
+        var reasonsByRemainingVm = new LinkedHashMap<String, String>();
         maintenance
                 .path("remaining")
-                .forEach(vm -> left.put(vm.path("vm").asText(), vm.path("why").asText()));
-        return left;
+                .forEach(vm -> reasonsByRemainingVm.put(vm.path("vm").asText(), vm.path("why").asText()));
+        return reasonsByRemainingVm;
     }
 
-    private static long staying(JsonNode maintenance) {
+    private static long countStuckVms(JsonNode maintenance) {
         return maintenance
                 .path("remaining")
                 .valueStream()
@@ -171,26 +171,26 @@ public record EvacuationProgress(
                 .count();
     }
 
-    private Map<String, String> tellChanges(
-            Map<String, String> before, Map<String, String> now, Duration elapsed) {
-        now.forEach((vm, why) -> {
-            if (!why.equals(before.get(vm))) {
-                session.report(elapsed, vm + ": " + why);
+    private Map<String, String> reportChanges(
+            Map<String, String> previous, Map<String, String> current, Duration elapsed) {
+        current.forEach((vm, reason) -> {
+            if (!reason.equals(previous.get(vm))) {
+                session.report(elapsed, vm + ": " + reason);
             }
         });
-        before.keySet().stream()
-                .filter(vm -> !now.containsKey(vm))
+        previous.keySet().stream()
+                .filter(vm -> !current.containsKey(vm))
                 .forEach(vm -> session.report(elapsed, vm + ": evacuated"));
-        return now;
+        return current;
     }
 
-    private CliException held(String what, Map<String, String> left) {
+    private CliException incompleteEvacuationError(String summary, Map<String, String> reasonsByRemainingVm) {
         var reasons = new StringJoiner("; ");
         reasons.setEmptyValue("the queried node does not show the evacuation yet");
-        left.forEach((vm, why) -> reasons.add(vm + ": " + why));
+        reasonsByRemainingVm.forEach((vm, reason) -> reasons.add(vm + ": " + reason));
         return new CliException(
-                "%s: %s.".formatted(what, reasons),
+                "%s: %s.".formatted(summary, reasons),
                 "The server stays in maintenance mode: it receives no VMs, and evacuation continues where possible. Run this command again to check. To leave maintenance mode: belay server activate "
-                        + name);
+                        + serverName);
     }
 }

@@ -3,7 +3,7 @@ package dev.belay.cli.server;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
-import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.cluster.ArmCommands;
 import dev.belay.cli.common.ApiCommand;
@@ -11,7 +11,7 @@ import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.LoadTable;
 import dev.belay.cli.common.Session;
-import dev.belay.cli.common.Table;
+import dev.belay.cli.common.TextTable;
 import dev.belay.cli.common.WaitLimit;
 import java.util.List;
 import java.util.Optional;
@@ -33,28 +33,28 @@ public final class ServerCommand extends ApiCommand {
 
     @Command(description = "List all nodes.")
     int list() {
-        return target.run(session -> {
-            var answer = session.client().get("/servers");
-            var notice =
+        return connection.run(session -> {
+            var response = session.client().get("/servers");
+            var disarmedNotice =
                     session.json()
                             ? Optional.<String>empty()
-                            : ArmCommands.notice(session.client().get("/disarm").body());
+                            : ArmCommands.disarmedNotice(session.client().get("/disarm").body());
             if (!session.json()) {
                 session.client()
                         .find("/cluster/encryption")
-                        .ifPresent(state -> speech(answer.body(), state.body()));
+                        .ifPresent(state -> addTrafficColumn(response.body(), state.body()));
             }
             session.print(
-                    answer,
+                    response,
                     () -> {
-                        notice.ifPresent(session::println);
-                        open(answer.body()).ifPresent(session::println);
-                        clocks(answer.body()).forEach(session::println);
-                        cutOff(answer.body()).forEach(session::println);
-                        votes(answer.body()).ifPresent(session::println);
-                        Table.print(
+                        disarmedNotice.ifPresent(session::println);
+                        noAuthenticationWarning(response.body()).ifPresent(session::println);
+                        clockSkewWarnings(response.body()).forEach(session::println);
+                        partitionWarnings(response.body()).forEach(session::println);
+                        quorumWarning(response.body()).ifPresent(session::println);
+                        TextTable.print(
                                 session.out(),
-                                answer.body(),
+                                response.body(),
                                 "name",
                                 "role",
                                 "state",
@@ -73,72 +73,72 @@ public final class ServerCommand extends ApiCommand {
     }
 
     /** Adds to each node how it speaks to the others. */
-    private static void speech(JsonNode nodes, JsonNode encryption) {
-        for (var told : encryption.path("nodes")) {
-            var traffic = told.path("encrypted").asBoolean() ? "encrypted" : "plaintext";
+    private static void addTrafficColumn(JsonNode nodes, JsonNode encryption) {
+        for (var entry : encryption.path("nodes")) {
+            var traffic = entry.path("encrypted").asBoolean() ? "encrypted" : "plaintext";
             nodes.valueStream()
-                    .filter(node -> node.path("name").equals(told.path("name")))
+                    .filter(node -> node.path("name").equals(entry.path("name")))
                     .forEach(node -> ((ObjectNode) node).put("traffic", traffic));
         }
     }
 
     /** A warning about nodes whose API answers anybody. */
-    private static Optional<String> open(JsonNode nodes) {
-        var open =
+    private static Optional<String> noAuthenticationWarning(JsonNode nodes) {
+        var unauthenticatedNodes =
                 nodes.valueStream()
                         .filter(node -> node.path("openToAll").asBoolean())
                         .map(node -> node.path("name").asText())
                         .toList();
-        return open.isEmpty()
+        return unauthenticatedNodes.isEmpty()
                 ? Optional.empty()
                 : Optional.of(
                         "NO AUTHENTICATION: the API on %s requires no token, so anyone who can reach it can stop and delete every VM. Set belay.http.token-file there"
-                                .formatted(String.join(", ", open)));
+                                .formatted(String.join(", ", unauthenticatedNodes)));
     }
 
     /** A warning for each pair of nodes that do not hear each other. */
-    private static List<String> cutOff(JsonNode nodes) {
+    private static List<String> partitionWarnings(JsonNode nodes) {
         return nodes.valueStream()
                 .flatMap(node -> {
                     var name = node.path("name").asText();
                     return node.path("cutOffFrom")
                             .valueStream()
                             .map(JsonNode::asText)
-                            .filter(other -> name.compareTo(other) < 0)
-                            .map(other ->
+                            .filter(peer -> name.compareTo(peer) < 0)
+                            .map(peer ->
                                     "CUT OFF: %s and %s cannot reach each other, although other nodes can reach both. Check the network between them"
-                                            .formatted(name, other));
+                                            .formatted(name, peer));
                 })
                 .toList();
     }
 
     /** A warning if the next node that fails stops all VMs. */
-    private static Optional<String> votes(JsonNode nodes) {
-        var silent =
+    private static Optional<String> quorumWarning(JsonNode nodes) {
+        var unreachableVoters =
                 nodes.valueStream()
                         .filter(node -> node.path("voter").asBoolean())
                         .filter(node -> !node.path("reachable").asBoolean())
                         .map(node -> node.path("name").asText())
                         .toList();
-        boolean isNeeded = nodes.valueStream().anyMatch(node -> node.path("needed").asBoolean());
-        return isNeeded && !silent.isEmpty()
+        boolean hasCriticalVoter = nodes.valueStream().anyMatch(node -> node.path("needed").asBoolean());
+        return hasCriticalVoter && !unreachableVoters.isEmpty()
                 ? Optional.of(
                         "QUORUM AT RISK: with %s down, losing one more voting node breaks quorum and pauses all VMs. Bring all voting nodes back before you shut down another"
-                                .formatted(String.join(" and ", silent)))
+                                .formatted(String.join(" and ", unreachableVoters)))
                 : Optional.empty();
     }
 
     /** A warning for each clock that is far from that of the node that answers. */
-    private static List<String> clocks(JsonNode nodes) {
+    private static List<String> clockSkewWarnings(JsonNode nodes) {
         return nodes.valueStream()
                 .filter(node -> node.path("clockAheadSeconds").isNumber())
                 .map(node -> {
-                    long ahead = node.path("clockAheadSeconds").asLong();
+                    long aheadSeconds = node.path("clockAheadSeconds").asLong();
                     return "CLOCKS DIFFER: the clock on %s is %d s %s the queried node. Synchronize the clocks with NTP"
                             .formatted(
                                     node.path("name").asText(),
-                                    Math.abs(ahead),
-                                    ahead < 0 ? "behind" : "ahead of");
+                                    Math.abs(aheadSeconds),
+                                    aheadSeconds < 0 ? "behind" : "ahead of");
                 })
                 .toList();
     }
@@ -149,12 +149,12 @@ public final class ServerCommand extends ApiCommand {
                 "The join token is single-use and valid for one hour."
             })
     int add() {
-        return target.run(session -> {
-            var answer = session.client().change("POST", "/servers");
-            var ticket = answer.body();
-            var words = ticket.path("address").asText() + " " + ticket.path("token").asText();
+        return connection.run(session -> {
+            var response = session.client().sendWithoutBody("POST", "/servers");
+            var joinTicket = response.body();
+            var joinArguments = joinTicket.path("address").asText() + " " + joinTicket.path("token").asText();
             session.printLine(
-                    answer, () -> "On the new machine, within an hour:  belay join " + words);
+                    response, () -> "On the new machine, within an hour:  belay join " + joinArguments);
         });
     }
 
@@ -164,41 +164,41 @@ public final class ServerCommand extends ApiCommand {
                 "Evacuate a server first (belay server maintenance). A failed server must be fenced."
             })
     int remove(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
-        return target.run(session -> {
-            var answer = session.client().change("DELETE", ApiPaths.server(name));
-            var rest = Table.joined(answer.body().path("nodes"));
+        return connection.run(session -> {
+            var response = session.client().sendWithoutBody("DELETE", ApiPaths.server(name));
+            var remainingNodes = TextTable.join(response.body().path("nodes"));
             session.printLine(
-                    answer, () -> name + " was removed. Remaining cluster nodes: " + rest);
+                    response, () -> name + " was removed. Remaining cluster nodes: " + remainingNodes);
         });
     }
 
     @Command(description = "Show a node's details.")
     int show(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
-        return target.run(session -> {
-            var answer = session.client().get(ApiPaths.server(name));
-            session.print(answer, () -> Table.printFields(session.out(), inLines(answer.body())));
+        return connection.run(session -> {
+            var response = session.client().get(ApiPaths.server(name));
+            session.print(response, () -> TextTable.printFields(session.out(), flattenComponents(response.body())));
         });
     }
 
     /** The same node, with a line for each of its parts. */
-    private static JsonNode inLines(JsonNode node) {
-        var parts = ApiClient.MAPPER.createObjectNode();
-        for (var part : node.path("components")) {
-            var why = part.path("why").asText();
-            parts.put(
-                    (part.path("kind").asText() + " " + part.path("name").asText()).strip(),
-                    part.path("health").asText() + (why.isEmpty() ? "" : ": " + why));
+    private static JsonNode flattenComponents(JsonNode node) {
+        var components = ApiClient.MAPPER.createObjectNode();
+        for (var component : node.path("components")) {
+            var reason = component.path("why").asText();
+            components.put(
+                    (component.path("kind").asText() + " " + component.path("name").asText()).strip(),
+                    component.path("health").asText() + (reason.isEmpty() ? "" : ": " + reason));
         }
-        return parts.isEmpty()
+        return components.isEmpty()
                 ? node
-                : node.<ObjectNode>deepCopy().<ObjectNode>set("components", parts);
+                : node.<ObjectNode>deepCopy().<ObjectNode>set("components", components);
     }
 
     @Command(
             description = "Release a server from quarantine so that it can receive VMs again.")
     int release(@Parameters(paramLabel = "<name>", description = "Server name") String name) {
-        return target.run(session ->
-                tell(session, session.client().change("POST", ApiPaths.server(name) + "/release")));
+        return connection.run(session ->
+                printServerState(session, session.client().sendWithoutBody("POST", ApiPaths.server(name) + "/release")));
     }
 
     @Command(
@@ -213,33 +213,33 @@ public final class ServerCommand extends ApiCommand {
                             names = "--restart-vms",
                             description =
                                     "Shut down VMs that cannot be live-migrated and start them on another server")
-                    boolean restart,
+                    boolean restartVms,
             @Option(names = "--no-wait", description = "Do not wait for the evacuation to finish")
                     boolean noWait,
             @Option(
                             names = "--timeout",
                             paramLabel = "<seconds>",
-                            converter = Durations.Seconds.class,
+                            converter = Durations.SecondsConverter.class,
                             description =
                                     "Maximum time to wait. Default: 600, extended to cover copying disks or memory")
-                    @Nullable Integer timeout) {
-        return target.run(session -> {
+                    @Nullable Integer timeoutSeconds) {
+        return connection.run(session -> {
             var path = ApiPaths.server(name);
-            var query = restart ? "?restartVms=true" : "";
-            var answer = session.client().change("POST", path + "/maintenance" + query);
-            var limit = new WaitLimit(timeout, 600);
-            var progress = new EvacuationProgress(session, path, name, restart, limit);
-            tell(session, noWait ? answer : progress.untilEmpty());
+            var query = restartVms ? "?restartVms=true" : "";
+            var response = session.client().sendWithoutBody("POST", path + "/maintenance" + query);
+            var limit = new WaitLimit(timeoutSeconds, 600);
+            var progress = new EvacuationProgress(session, path, name, restartVms, limit);
+            printServerState(session, noWait ? response : progress.awaitEvacuated());
         });
     }
 
     @Command(
             description = "Take a server out of maintenance mode so that it can receive VMs again.")
     int activate(@Parameters(paramLabel = "<name>", description = "Server name") String name) {
-        return target.run(session ->
-                tell(
+        return connection.run(session ->
+                printServerState(
                         session,
-                        session.client().change("POST", ApiPaths.server(name) + "/activate")));
+                        session.client().sendWithoutBody("POST", ApiPaths.server(name) + "/activate")));
     }
 
     @Command(
@@ -257,10 +257,10 @@ public final class ServerCommand extends ApiCommand {
                             required = true,
                             description =
                                     "Confirm that you have personally checked that the server is off")
-                    boolean checked) {
-        return target.run(session -> {
-            var body = ApiClient.MAPPER.createObjectNode().put("confirm", checked ? name : "");
-            tell(session, session.client().post(ApiPaths.server(name) + "/confirm-off", body));
+                    boolean userConfirmed) {
+        return connection.run(session -> {
+            var body = ApiClient.MAPPER.createObjectNode().put("confirm", userConfirmed ? name : "");
+            printServerState(session, session.client().post(ApiPaths.server(name) + "/confirm-off", body));
         });
     }
 
@@ -270,30 +270,30 @@ public final class ServerCommand extends ApiCommand {
                 "The node does not count toward quorum until it has caught up, so all other nodes must be up."
             })
     int readmit(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
-        return target.run(session -> {
-            tell(session, session.client().change("POST", ApiPaths.server(name) + "/readmit"));
+        return connection.run(session -> {
+            printServerState(session, session.client().sendWithoutBody("POST", ApiPaths.server(name) + "/readmit"));
             if (!session.json()) {
                 session.println("Now start the node. It will catch up automatically.");
             }
         });
     }
 
-    private static void tell(Session session, Answer answer) {
-        var body = answer.body();
+    private static void printServerState(Session session, Response response) {
+        var body = response.body();
         var name = body.path("name").asText();
         var state = body.path("state").asText() + ". " + body.path("explanation").asText();
-        session.printLine(answer, () -> name + ": " + state);
+        session.printLine(response, () -> name + ": " + state);
         if (!session.json()) {
             if (body.path("needed").asBoolean() && !body.path("maintenance").isNull()) {
                 session.println(
                         "WARNING: do not power off %s yet. The cluster would lose quorum and pause all VMs."
                                 .formatted(name));
             }
-            warnings(body.path("maintenance")).forEach(session::println);
+            redundancyWarnings(body.path("maintenance")).forEach(session::println);
         }
     }
 
-    private static List<String> warnings(JsonNode maintenance) {
+    private static List<String> redundancyWarnings(JsonNode maintenance) {
         return maintenance
                 .path("unprotected")
                 .valueStream()
@@ -309,13 +309,13 @@ public final class ServerCommand extends ApiCommand {
     int load(
             @Parameters(paramLabel = "<name>", description = "Server name") String name,
             @Mixin LoadTable table) {
-        return target.run(session -> table.print(session, ApiPaths.server(name)));
+        return connection.run(session -> table.print(session, ApiPaths.server(name)));
     }
 
     @Command(
             description = "List the bridges that VMs can be attached to.")
     int bridges() {
-        return target.run(
+        return connection.run(
                 session -> session.printTable(session.client().get("/bridges"), "name", "servers"));
     }
 }

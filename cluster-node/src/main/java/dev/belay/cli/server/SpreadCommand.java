@@ -19,7 +19,7 @@ public final class SpreadCommand extends ApiCommand implements Callable<Integer>
     @Option(
             names = {"-y", "--yes"},
             description = "Do not ask for confirmation")
-    private boolean yes;
+    private boolean skipConfirmation;
 
     @Option(names = "--dry-run", description = "Only show the proposal")
     private boolean dryRun;
@@ -30,7 +30,7 @@ public final class SpreadCommand extends ApiCommand implements Callable<Integer>
 
     @Override
     public Integer call() {
-        return target.run(session -> {
+        return connection.run(session -> {
             var proposal = session.client().get("/spread");
             if (proposal.body().isEmpty()) {
                 session.printLine(
@@ -42,14 +42,14 @@ public final class SpreadCommand extends ApiCommand implements Callable<Integer>
             if (dryRun) {
                 return;
             }
-            if (!yes) {
+            if (!skipConfirmation) {
                 session.confirm("Migrate these VMs? Each is unprotected while its disks resync.");
             }
             var body =
                     ApiClient.Content.json(
                             ApiClient.MAPPER.createObjectNode().set("moves", proposal.body()));
-            session.finish(
-                    session.client().lines("POST", "/spread", Optional.of(body)), "Migrating");
+            session.followToCompletion(
+                    session.client().openStream("POST", "/spread", Optional.of(body)), "Migrating");
             session.report("All VMs were migrated and are protected.");
         });
     }

@@ -17,16 +17,16 @@ public final class AlertCommand extends ApiCommand {
     @Command(
             description = "Send a test alert from the queried node and report the result.")
     int test() {
-        return target.run(session -> {
-            var answer = session.client().change("POST", "/alerts/test");
-            if (answer.body().isEmpty()) {
+        return connection.run(session -> {
+            var response = session.client().sendWithoutBody("POST", "/alerts/test");
+            if (response.body().isEmpty()) {
                 throw new CliException(
                         "No alert channel is configured on this node.",
                         "Set belay.alerts.mail, command or webhook in its belay.conf, and restart it.");
             }
-            var ways = answer.body();
-            session.print(answer, () -> ways.forEach(way -> session.println(line(way))));
-            if (ways.valueStream().anyMatch(way -> !way.path("fault").asText().isEmpty())) {
+            var channels = response.body();
+            session.print(response, () -> channels.forEach(channel -> session.println(formatResult(channel))));
+            if (channels.valueStream().anyMatch(channel -> !channel.path("fault").asText().isEmpty())) {
                 throw new CliException(
                         "An alert channel failed.",
                         "Fix it on all nodes, because any of them may send alerts. If a webhook rejects the payload, set belay.alerts.webhook-format.");
@@ -34,11 +34,11 @@ public final class AlertCommand extends ApiCommand {
         });
     }
 
-    private static String line(JsonNode way) {
-        var fault = way.path("fault").asText();
+    private static String formatResult(JsonNode channel) {
+        var error = channel.path("fault").asText();
         // Nodes of earlier releases do not tell it.
-        var said = way.path("said").asText();
-        var outcome = !fault.isEmpty() ? fault : said.isEmpty() ? "sent" : "sent to " + said;
-        return way.path("way").asText() + ": " + outcome;
+        var recipient = channel.path("said").asText();
+        var outcome = !error.isEmpty() ? error : recipient.isEmpty() ? "sent" : "sent to " + recipient;
+        return channel.path("way").asText() + ": " + outcome;
     }
 }

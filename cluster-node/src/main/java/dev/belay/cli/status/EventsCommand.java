@@ -8,7 +8,7 @@ import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
-import dev.belay.cli.common.Table;
+import dev.belay.cli.common.TextTable;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
@@ -24,16 +24,16 @@ import picocli.CommandLine.Parameters;
         name = "events",
         description = "Show or follow cluster events.")
 public final class EventsCommand extends ApiCommand implements Callable<Integer> {
-    private static final String ASKED = "Asked";
-    private static final int PAGE = 500;
-    private static final Duration PAUSE = Duration.ofSeconds(1);
+    private static final String AUDIT_EVENT_TYPE = "Asked";
+    private static final int PAGE_SIZE = 500;
+    private static final Duration RECONNECT_DELAY = Duration.ofSeconds(1);
 
     @Option(
             names = "--from",
             paramLabel = "<offset>",
             defaultValue = "1",
             description = "Start at this offset. Default: ${DEFAULT-VALUE}")
-    private long from;
+    private long startOffset;
 
     @Option(
             names = "--follow",
@@ -46,7 +46,7 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
             paramLabel = "<user>",
             description =
                     "Show only requests by this user or token ('root' for root on any server)")
-    private Optional<String> by = Optional.empty();
+    private Optional<String> requester = Optional.empty();
 
     @Parameters(
             arity = "0..1",
@@ -60,49 +60,49 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
 
     @Override
     public Integer call() {
-        return target.run(follow ? this::follow : this::pages);
+        return connection.run(follow ? this::follow : this::printAllPages);
     }
 
-    private void pages(Session session) throws InterruptedException {
-        long next = from;
+    private void printAllPages(Session session) throws InterruptedException {
+        long nextOffset = startOffset;
         while (true) {
-            var answer =
+            var response =
                     session.client()
-                            .get("/events?from=%d&max=%d%s".formatted(next, PAGE, onlyOf()));
-            var events = answer.body().path("events");
+                            .get("/events?from=%d&max=%d%s".formatted(nextOffset, PAGE_SIZE, filterQuery()));
+            var events = response.body().path("events");
             // The first page is printed even when it is empty: it is what was asked for.
-            if (!events.isEmpty() || next == from) {
-                session.print(answer, () -> events.forEach(event -> print(session, event)));
+            if (!events.isEmpty() || nextOffset == startOffset) {
+                session.print(response, () -> events.forEach(event -> print(session, event)));
             }
-            var last = next;
-            next = answer.body().path("next").asLong(last);
-            if (next == last) {
+            var previousOffset = nextOffset;
+            nextOffset = response.body().path("next").asLong(previousOffset);
+            if (nextOffset == previousOffset) {
                 return;
             }
         }
     }
 
-    private String onlyOf() {
-        return (name == null ? "" : "&name=" + ApiPaths.encoded(name))
-                + by.map(who -> "&by=" + ApiPaths.encoded(who)).orElse("");
+    private String filterQuery() {
+        return (name == null ? "" : "&name=" + ApiPaths.encode(name))
+                + requester.map(user -> "&by=" + ApiPaths.encode(user)).orElse("");
     }
 
     /** Goes on where it was after a lost connection, at any node; ends when no node answers. */
     private void follow(Session session) throws InterruptedException {
-        long next = from;
+        long nextOffset = startOffset;
         while (true) {
             try (var lines =
-                    session.client().lines("GET", "/events/stream?from=" + next + onlyOf())) {
+                    session.client().openStream("GET", "/events/stream?from=" + nextOffset + filterQuery())) {
                 for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-                    var after = take(session, line);
-                    next = after.isPresent() ? after.getAsLong() : next;
+                    var resumeOffset = printStreamLine(session, line);
+                    nextOffset = resumeOffset.isPresent() ? resumeOffset.getAsLong() : nextOffset;
                 }
             } catch (IOException e) {
                 session.report(
                         "belay: event stream interrupted (%s); resuming from offset %d"
-                                .formatted(e.getMessage(), next));
+                                .formatted(e.getMessage(), nextOffset));
             }
-            Thread.sleep(PAUSE);
+            Thread.sleep(RECONNECT_DELAY);
         }
     }
 
@@ -110,7 +110,7 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
      * Prints the event in a line of the stream, if there is one, and returns where to go on after
      * it.
      */
-    private static OptionalLong take(Session session, String line) throws JsonProcessingException {
+    private static OptionalLong printStreamLine(Session session, String line) throws JsonProcessingException {
         if (!line.startsWith("data:") || line.length() <= "data:".length()) {
             return OptionalLong.empty();
         }
@@ -126,14 +126,14 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
     }
 
     /** As in "Stop by ada from 10.0.8.4, login desk". */
-    private static String asked(JsonNode event) {
-        var with = event.path("with").asText();
+    private static String describeRequest(JsonNode event) {
+        var credential = event.path("with").asText();
         return "%s by %s from %s%s"
                 .formatted(
                         event.path("what").asText(),
                         event.path("who").asText(),
                         event.path("from").asText(),
-                        with.isEmpty() ? "" : ", " + with);
+                        credential.isEmpty() ? "" : ", " + credential);
     }
 
     private static void print(Session session, JsonNode event) {
@@ -146,13 +146,13 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
                 "%6d  %s  %s %s  %s  %s"
                         .formatted(
                                 event.path("offset").asLong(),
-                                Table.text(event.path("at")),
+                                TextTable.formatValue(event.path("at")),
                                 event.path("kind").asText(),
                                 event.path("name").asText(),
                                 event.path("event").path("type").asText(),
-                                event.path("event").path("type").asText().equals(ASKED)
-                                        ? asked(event.path("event"))
-                                        : fields.isEmpty() ? "" : Table.text(fields))
+                                event.path("event").path("type").asText().equals(AUDIT_EVENT_TYPE)
+                                        ? describeRequest(event.path("event"))
+                                        : fields.isEmpty() ? "" : TextTable.formatValue(fields))
                         .stripTrailing());
     }
 }

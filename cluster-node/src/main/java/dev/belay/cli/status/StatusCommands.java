@@ -4,8 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
-import dev.belay.cli.common.Table;
-import dev.belay.cli.common.Target;
+import dev.belay.cli.common.TextTable;
+import dev.belay.cli.common.ConnectionOptions;
 import java.io.PrintWriter;
 import java.util.Locale;
 import java.util.concurrent.Callable;
@@ -31,32 +31,32 @@ public final class StatusCommands {
 
         @Override
         public Integer call() {
-            var act = new AtomicBoolean();
-            int code =
-                    target.run(session -> {
-                        var answer = session.client().get("/concerns");
-                        act.set(answer.body().path("act").asBoolean());
-                        session.print(answer, () -> tell(session.out(), answer.body()));
+            var isActionRequired = new AtomicBoolean();
+            int exitCode =
+                    connection.run(session -> {
+                        var response = session.client().get("/concerns");
+                        isActionRequired.set(response.body().path("act").asBoolean());
+                        session.print(response, () -> print(session.out(), response.body()));
                     });
-            return act.get() ? Target.FAILED : code;
+            return isActionRequired.get() ? ConnectionOptions.EXIT_FAILURE : exitCode;
         }
 
-        private static void tell(PrintWriter out, JsonNode status) {
+        private static void print(PrintWriter out, JsonNode status) {
             var scope = status.path("scope").asText();
             out.println("%s. %s.".formatted(status.path("sentence").asText(), scope));
-            for (var concern : status.path("concerns")) {
+            for (var problem : status.path("concerns")) {
                 out.println();
-                out.println(concern.path("title").asText());
-                line(out, "Why", concern.path("why").asText());
-                line(out, "What to do", concern.path("todo").asText());
-                line(out, "Down", Table.joined(concern.path("down")));
-                line(out, "Not protected", Table.joined(concern.path("unprotected")));
+                out.println(problem.path("title").asText());
+                printField(out, "Why", problem.path("why").asText());
+                printField(out, "What to do", problem.path("todo").asText());
+                printField(out, "Down", TextTable.join(problem.path("down")));
+                printField(out, "Not protected", TextTable.join(problem.path("unprotected")));
             }
         }
 
-        private static void line(PrintWriter out, String what, String text) {
+        private static void printField(PrintWriter out, String label, String text) {
             if (!text.isEmpty()) {
-                out.println("  %s: %s".formatted(what, text));
+                out.println("  %s: %s".formatted(label, text));
             }
         }
     }
@@ -78,44 +78,44 @@ public final class StatusCommands {
 
         @Override
         public Integer call() {
-            return target.run(session -> {
-                var answer =
+            return connection.run(session -> {
+                var response =
                         session.client()
-                                .get("/servers/%s/what-if".formatted(ApiPaths.encoded(node)));
-                session.print(answer, () -> tell(session.out(), answer.body()));
+                                .get("/servers/%s/what-if".formatted(ApiPaths.encode(node)));
+                session.print(response, () -> print(session.out(), response.body()));
             });
         }
 
-        private static void tell(PrintWriter out, JsonNode forecast) {
+        private static void print(PrintWriter out, JsonNode forecast) {
             out.println(forecast.path("sentence").asText() + ". " + forecast.path("why").asText());
-            for (var fate : forecast.path("fates")) {
-                var copyOn = fate.path("copyOn");
-                var copy = copyOn.isNull() ? "" : "; then replicates to " + copyOn.asText();
-                out.println("  %s %s%s".formatted(fate.path("vm").asText(), outcome(fate), copy));
+            for (var vmOutcome : forecast.path("fates")) {
+                var replicaServer = vmOutcome.path("copyOn");
+                var replicaSuffix = replicaServer.isNull() ? "" : "; then replicates to " + replicaServer.asText();
+                out.println("  %s %s%s".formatted(vmOutcome.path("vm").asText(), describeOutcome(vmOutcome), replicaSuffix));
             }
         }
 
         /** What becomes of a VM, or became of it, in a few words. */
-        public static String outcome(JsonNode fate) {
-            var on = fate.path("server").asText();
-            return switch (fate.path("outcome").asText()) {
-                case "BOOTS" -> "restarts on " + on + after(fate);
-                case "TAKEN_OVER" -> "fails over to " + on + after(fate);
-                case "RUNS_ON" -> "keeps running on " + on + ", but loses redundancy";
+        public static String describeOutcome(JsonNode vmOutcome) {
+            var server = vmOutcome.path("server").asText();
+            return switch (vmOutcome.path("outcome").asText()) {
+                case "BOOTS" -> "restarts on " + server + delaySuffix(vmOutcome);
+                case "TAKEN_OVER" -> "fails over to " + server + delaySuffix(vmOutcome);
+                case "RUNS_ON" -> "keeps running on " + server + ", but loses redundancy";
                 case "STANDS_STILL" -> "is paused";
                 default ->
                         "stays down"
-                                + (fate.has("explanation")
-                                        ? ": " + fate.path("explanation").asText()
+                                + (vmOutcome.has("explanation")
+                                        ? ": " + vmOutcome.path("explanation").asText()
                                         : "");
             };
         }
 
-        private static String after(JsonNode fate) {
-            var after = fate.path("afterMs");
-            return after.isNull()
+        private static String delaySuffix(JsonNode vmOutcome) {
+            var delayMillis = vmOutcome.path("afterMs");
+            return delayMillis.isNull()
                     ? ""
-                    : String.format(Locale.ROOT, " after %.1f s", after.asLong() / 1000.0);
+                    : String.format(Locale.ROOT, " after %.1f s", delayMillis.asLong() / 1000.0);
         }
     }
 }

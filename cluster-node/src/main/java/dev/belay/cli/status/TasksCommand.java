@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
-import dev.belay.cli.common.Table;
+import dev.belay.cli.common.TextTable;
 import dev.belay.model.ByteCount;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -18,7 +18,7 @@ import picocli.CommandLine.Option;
                 "List the backups, snapshots, imports and other long operations that were started through this node.")
 public final class TasksCommand extends ApiCommand implements Callable<Integer> {
     @Option(names = "--cancel", paramLabel = "<id>", description = "Cancel a running task")
-    private Optional<Long> cancel = Optional.empty();
+    private Optional<Long> taskToCancel = Optional.empty();
 
     public TasksCommand(Environment environment) {
         super(environment);
@@ -26,23 +26,23 @@ public final class TasksCommand extends ApiCommand implements Callable<Integer> 
 
     @Override
     public Integer call() {
-        return target.run(session -> {
-            if (cancel.isPresent()) {
+        return connection.run(session -> {
+            if (taskToCancel.isPresent()) {
                 session.printLine(
-                        session.client().change("DELETE", "/tasks/" + cancel.get()),
-                        () -> "Task %d was canceled.".formatted(cancel.get()));
+                        session.client().sendWithoutBody("DELETE", "/tasks/" + taskToCancel.get()),
+                        () -> "Task %d was canceled.".formatted(taskToCancel.get()));
                 return;
             }
-            var answer = session.client().get("/tasks");
-            if (answer.body().isEmpty()) {
-                session.printLine(answer, () -> "This node has no tasks.");
+            var response = session.client().get("/tasks");
+            if (response.body().isEmpty()) {
+                session.printLine(response, () -> "This node has no tasks.");
             } else {
-                var rows = answer.body().<JsonNode>deepCopy();
-                rows.forEach(task -> ((ObjectNode) task).put("progress", progress(task)));
+                var rows = response.body().<JsonNode>deepCopy();
+                rows.forEach(task -> ((ObjectNode) task).put("progress", describeProgress(task)));
                 session.print(
-                        answer,
+                        response,
                         () ->
-                                Table.print(
+                                TextTable.print(
                                         session.out(),
                                         rows,
                                         "id",
@@ -56,7 +56,7 @@ public final class TasksCommand extends ApiCommand implements Callable<Integer> 
         });
     }
 
-    private static String progress(JsonNode task) {
+    private static String describeProgress(JsonNode task) {
         if (task.hasNonNull("waitingFor")) {
             return "waiting for " + task.path("waitingFor").asText();
         }

@@ -1,17 +1,17 @@
 package dev.belay.cli.update;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
-import dev.belay.cli.common.Target;
+import dev.belay.cli.common.ConnectionOptions;
 import dev.belay.cli.common.WaitLimit;
-import dev.belay.cluster.Build;
+import dev.belay.cluster.BuildVersion;
 import dev.belay.installed.InstalledVersions;
-import dev.belay.installed.InstalledVersions.Installed;
-import dev.belay.installed.InstalledVersions.Which;
+import dev.belay.installed.InstalledVersions.Version;
+import dev.belay.installed.InstalledVersions.Link;
 import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -36,36 +36,36 @@ import picocli.CommandLine.Option;
             "Run as root, on one machine at a time. The update is refused while a node is down, a VM is syncing, or a VM with a shared disk is running on this server."
         })
 public final class UpdateCommand implements Callable<Integer> {
-    private static final String VERSIONS = "/cluster/version";
-    private static final Duration LOOK = Duration.ofMillis(250);
-    private static final int LOOKS = 20;
+    private static final String VERSION_PATH = "/cluster/version";
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
+    private static final int MAX_POLLS = 20;
 
     private final NodeService service;
-    private final Optional<InstalledVersions> versions;
-    @Mixin private final Target target;
+    private final Optional<InstalledVersions> installedVersions;
+    @Mixin private final ConnectionOptions connection;
 
-    @ArgGroup private Instead instead = new Instead();
+    @ArgGroup private Mode mode = new Mode();
 
     @Option(
             names = "--timeout",
             paramLabel = "<seconds>",
-            converter = Durations.Seconds.class,
+            converter = Durations.SecondsConverter.class,
             description =
                     "Maximum time to wait for all VMs to be protected again. Default: 600, extended to cover syncs")
-    private @Nullable Integer timeout;
+    private @Nullable Integer timeoutSeconds;
 
     @Option(
             names = "--anyway",
             description =
                     "Update even if VMs with shared disks are running here. They reboot if the node is slow to start")
-    private boolean anyway;
+    private boolean force;
 
-    private static final class Instead {
+    private static final class Mode {
         @Option(
                 names = "--back",
                 description =
                         "Roll back to the previous version. Possible until the update is final, even with a node down, provided the cluster keeps quorum without the local node")
-        private boolean back;
+        private boolean rollBack;
 
         @Option(
                 names = "--finish",
@@ -75,25 +75,25 @@ public final class UpdateCommand implements Callable<Integer> {
     }
 
     public UpdateCommand(Environment environment) {
-        this(environment, new SystemdNode(), InstalledVersions.here());
+        this(environment, new SystemdNodeService(), InstalledVersions.detect());
     }
 
     UpdateCommand(
-            Environment environment, NodeService service, Optional<InstalledVersions> versions) {
-        target = new Target(environment, true);
+            Environment environment, NodeService service, Optional<InstalledVersions> installedVersions) {
+        connection = new ConnectionOptions(environment, true);
         this.service = service;
-        this.versions = versions;
+        this.installedVersions = installedVersions;
     }
 
     @Override
     public Integer call() {
-        return target.run(session -> {
-            if (instead.finish) {
-                var answer = session.client().change("POST", VERSIONS + "/finish");
+        return connection.run(session -> {
+            if (mode.finish) {
+                var response = session.client().sendWithoutBody("POST", VERSION_PATH + "/finish");
                 session.printLine(
-                        answer, () -> "The update is final. Nodes can no longer be rolled back.");
-            } else if (instead.back) {
-                goBack(session);
+                        response, () -> "The update is final. Nodes can no longer be rolled back.");
+            } else if (mode.rollBack) {
+                rollBack(session);
             } else {
                 update(session);
             }
@@ -102,98 +102,98 @@ public final class UpdateCommand implements Callable<Integer> {
 
     private void update(Session session) throws IOException, InterruptedException {
         var node = session.client().get("/health/ready").body().path("node").asText();
-        var newest = versions.flatMap(all -> all.get(Which.NEWEST));
-        if (service.runsFrom(newest.map(Installed::folder).orElseGet(UpdateCommand::ownFolder))) {
-            session.err().println("%s is already running %s.".formatted(node, release()));
+        var newest = installedVersions.flatMap(installed -> installed.get(Link.NEWEST));
+        if (service.runsFrom(newest.map(Version::directory).orElseGet(UpdateCommand::installationDir))) {
+            session.err().println("%s is already running %s.".formatted(node, currentRelease()));
         } else {
             new UpdateGuard(session).check(node);
-            spareSharedDisks(Optional.of(session.client().get("/vms")), node);
-            newest.ifPresent(version -> versions.orElseThrow().choose(version));
-            restart(session, node, release());
+            checkSharedDisks(Optional.of(session.client().get("/vms")), node);
+            newest.ifPresent(version -> installedVersions.orElseThrow().setCurrent(version));
+            restart(session, node, currentRelease());
         }
-        tellHowFar(session);
+        printRolloutStatus(session);
     }
 
-    private void goBack(Session session) throws IOException, InterruptedException {
+    private void rollBack(Session session) throws IOException, InterruptedException {
         var previous =
-                versions.flatMap(all -> all.get(Which.PREVIOUS))
+                installedVersions.flatMap(installed -> installed.get(Link.PREVIOUS))
                         .orElseThrow(() ->
                                 new CliException(
                                         "This machine has no previous version to roll back to.",
                                         "Only the Debian package keeps the previous version, and only until the update is final."));
         // A node that does not start with the new version answers nothing, and needs this most.
-        var ready = session.client().look("/health/ready").map(Answer::body);
-        if (ready.isPresent()) {
+        var readiness = session.client().tryGet("/health/ready").map(Response::body);
+        if (readiness.isPresent()) {
             session.client()
-                    .find(VERSIONS)
-                    .map(answer -> answer.body().path("version").asInt())
-                    .filter(version -> version > previous.speaks())
+                    .find(VERSION_PATH)
+                    .map(response -> response.body().path("version").asInt())
+                    .filter(version -> version > previous.maxClusterVersion())
                     .ifPresent(_ -> {
                         throw new CliException(
                                 "Cannot roll back to %s: the update is final, and that release does not support the new cluster version."
-                                        .formatted(plain(previous.name())),
+                                        .formatted(baseVersion(previous.name())),
                                 "");
                     });
         }
-        if (service.needs().version() > previous.speaks()) {
+        if (service.requiredVersion().version() > previous.maxClusterVersion()) {
             throw new CliException(
                     "Cannot roll back to %s: the local node has already acknowledged a new cluster version, which that release does not support."
-                            .formatted(plain(previous.name())),
+                            .formatted(baseVersion(previous.name())),
                     "The update becomes final once all nodes have acknowledged it. To retry now and see which node is blocking it: belay update --finish");
         }
-        var unknown = service.settingsUnknownTo(previous.folder());
-        if (!unknown.isEmpty()) {
+        var unsupportedSettings = service.settingsUnsupportedBy(previous.directory());
+        if (!unsupportedSettings.isEmpty()) {
             throw new CliException(
                     "Nothing was changed: %s does not support %s and would fail to start."
-                            .formatted(plain(previous.name()), String.join(", ", unknown)),
+                            .formatted(baseVersion(previous.name()), String.join(", ", unsupportedSettings)),
                     "Remove the unsupported settings from /etc/belay/belay.conf first.");
         }
-        var node = ready.map(body -> body.path("node").asText()).orElse("The local node");
-        if (ready.isPresent() && service.runsFrom(previous.folder())) {
-            versions.orElseThrow().choose(previous);
+        var node = readiness.map(body -> body.path("node").asText()).orElse("The local node");
+        if (readiness.isPresent() && service.runsFrom(previous.directory())) {
+            installedVersions.orElseThrow().setCurrent(previous);
             session.err()
-                    .println("%s is already running %s.".formatted(node, plain(previous.name())));
+                    .println("%s is already running %s.".formatted(node, baseVersion(previous.name())));
             return;
         }
         session.client()
-                .look("/servers")
-                .ifPresent(nodes -> UpdateGuard.refuseWithoutMajority(nodes.body(), node));
-        spareSharedDisks(session.client().look("/vms"), node);
-        versions.orElseThrow().choose(previous);
-        restart(session, node, plain(previous.name()));
+                .tryGet("/servers")
+                .ifPresent(nodes -> UpdateGuard.checkQuorum(nodes.body(), node));
+        checkSharedDisks(session.client().tryGet("/vms"), node);
+        installedVersions.orElseThrow().setCurrent(previous);
+        restart(session, node, baseVersion(previous.name()));
     }
 
     /**
      * @param vms empty: the node does not answer, and has to go back all the same
      */
-    private void spareSharedDisks(Optional<Answer> vms, String node) {
-        if (!anyway) {
-            vms.ifPresent(answer -> UpdateGuard.refuseWithSharedDisks(answer.body(), node));
+    private void checkSharedDisks(Optional<Response> vms, String node) {
+        if (!force) {
+            vms.ifPresent(response -> UpdateGuard.checkSharedDisks(response.body(), node));
         }
     }
 
     private void restart(Session session, String node, String release)
             throws IOException, InterruptedException {
-        var before = session.client().look("/vms").map(UpdateProgress::vms);
+        var vmsBefore = session.client().tryGet("/vms").map(UpdateProgress::vmsByName);
         var progress =
                 new UpdateProgress(
                         session,
                         node,
-                        before.orElse(Map.of()),
+                        vmsBefore.orElse(Map.of()),
                         TimeMark.now(),
-                        new WaitLimit(timeout, 600));
+                        new WaitLimit(timeoutSeconds, 600));
         session.client()
-                .look("/servers")
-                .flatMap(nodes -> UpdateGuard.warning(nodes.body(), node))
+                .tryGet("/servers")
+                .flatMap(nodes -> UpdateGuard.singleVoterWarning(nodes.body(), node))
                 .ifPresent(session.err()::println);
         session.err().flush();
         service.restart();
         progress.awaitNode(release);
-        progress.awaitCover();
+        progress.awaitProtection();
     }
 
     /** Where the jars of this program are, unless a Debian package brought it. */
-    private static Path ownFolder() {
+    private static Path installationDir() {
         var root = Path.of(System.getProperty("belay.root", ""));
         if (Files.exists(root.resolve("docker"))) {
             throw new CliException(
@@ -203,68 +203,68 @@ public final class UpdateCommand implements Callable<Integer> {
         return Files.exists(root.resolve("lib")) ? root : root.resolve("target");
     }
 
-    private static void tellHowFar(Session session) throws InterruptedException {
-        var answer = session.client().find(VERSIONS);
+    private static void printRolloutStatus(Session session) throws InterruptedException {
+        var response = session.client().find(VERSION_PATH);
         // The node that was asked sees only a moment later that it was the last one.
-        for (int looks = 0;
-                looks < LOOKS && answer.filter(UpdateCommand::isSettled).isEmpty();
-                looks++) {
-            Thread.sleep(LOOK);
-            answer = session.client().find(VERSIONS);
+        for (int polls = 0;
+                polls < MAX_POLLS && response.filter(UpdateCommand::isRolloutStatusKnown).isEmpty();
+                polls++) {
+            Thread.sleep(POLL_INTERVAL);
+            response = session.client().find(VERSION_PATH);
         }
-        if (answer.isPresent()) {
-            var seen = answer.get();
-            session.printLine(seen, () -> howFar(seen.body(), release(), Instant.now()));
+        if (response.isPresent()) {
+            var status = response.get();
+            session.printLine(status, () -> describeRollout(status.body(), currentRelease(), Instant.now()));
         }
     }
 
-    private static boolean isSettled(Answer answer) {
-        var versions = answer.body();
-        return versions.path("next").isNull()
-                || versions.path("due").isTextual()
-                || !others(versions, release()).isEmpty();
+    private static boolean isRolloutStatusKnown(Response response) {
+        var rollout = response.body();
+        return rollout.path("next").isNull()
+                || rollout.path("due").isTextual()
+                || !pendingNodes(rollout, currentRelease()).isEmpty();
     }
 
-    private static List<String> others(JsonNode versions, String release) {
-        return versions.path("nodes")
+    private static List<String> pendingNodes(JsonNode rollout, String release) {
+        return rollout.path("nodes")
                 .valueStream()
-                .filter(node -> !plain(node.path("release").asText()).equals(release))
+                .filter(node -> !baseVersion(node.path("release").asText()).equals(release))
                 .map(node -> node.path("name").asText())
                 .toList();
     }
 
-    static String howFar(JsonNode versions, String release, Instant now) {
-        var others = others(versions, release);
-        int all = versions.path("nodes").size();
-        if (!others.isEmpty()) {
+    static String describeRollout(JsonNode rollout, String release, Instant now) {
+        var pendingNodes = pendingNodes(rollout, release);
+        int nodeCount = rollout.path("nodes").size();
+        if (!pendingNodes.isEmpty()) {
             return "%d of %d nodes %s %s. Next: %s."
                     .formatted(
-                            all - others.size(),
-                            all,
-                            all - others.size() == 1 ? "has" : "have",
+                            nodeCount - pendingNodes.size(),
+                            nodeCount,
+                            nodeCount - pendingNodes.size() == 1 ? "has" : "have",
                             release,
-                            String.join(", ", others));
+                            String.join(", ", pendingNodes));
         }
-        var due = versions.path("due");
-        if (!due.isTextual()) {
+        var finalAt = rollout.path("due");
+        if (!finalAt.isTextual()) {
             return "All nodes have %s.".formatted(release);
         }
         return "All nodes have %s. The update becomes final in %s. To finalize it now: belay update --finish"
-                .formatted(release, inWords(Duration.between(now, Instant.parse(due.asText()))));
+                .formatted(release, formatMinutes(Duration.between(now, Instant.parse(finalAt.asText()))));
     }
 
-    private static String inWords(Duration time) {
+    private static String formatMinutes(Duration time) {
         long minutes = Math.ceilDiv(Math.max(1, time.toSeconds()), 60);
         return minutes == 1 ? "a minute" : minutes == 10 ? "ten minutes" : minutes + " minutes";
     }
 
     /** This program's own, as people call it. */
-    private static String release() {
-        return plain(Build.own().release());
+    private static String currentRelease() {
+        return baseVersion(BuildVersion.current().release());
     }
 
     /** What is between two releases is called as the one that it becomes. */
-    private static String plain(String version) {
+    private static String baseVersion(String version) {
         return version.replaceFirst("[-~].*", "");
     }
 }

@@ -16,71 +16,71 @@ import java.util.Optional;
 
 /** Reads the cluster's state for {@link RestartRules}, and throws their refusals. */
 record UpdateGuard(Session session) {
-    private static final Duration PAUSE = Duration.ofMillis(250);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
 
     /**
      * @param node this machine's
      */
     void check(String node) throws InterruptedException {
         var nodes = session.client().get("/servers").body();
-        refuse(RestartRules.nodesDown(nodes(nodes)));
-        refuseWithoutMajority(nodes, node);
-        var disarm = session.client().get("/disarm").body();
-        refuse(RestartRules.disarmed(disarm.path("disarmed").asBoolean()));
+        throwIfRefused(RestartRules.checkNodesUp(toNodes(nodes)));
+        checkQuorum(nodes, node);
+        var disarmState = session.client().get("/disarm").body();
+        throwIfRefused(RestartRules.checkArmed(disarmState.path("disarmed").asBoolean()));
         // A VM that still looks for its second server gets some seconds to find one.
-        var start = TimeMark.now();
+        var startNanos = TimeMark.now();
         while (true) {
             var vms = session.client().get("/vms").body();
-            refuse(RestartRules.vmInTransition(vms(vms)));
-            if (vms.valueStream().map(VmStatus::of).noneMatch(UpdateGuard::isLooking)
-                    || start.isOlderThan(EvacuationProgress.SEARCH)) {
+            throwIfRefused(RestartRules.checkNoVmInTransition(toVms(vms)));
+            if (vms.valueStream().map(VmStatus::of).noneMatch(UpdateGuard::isSearchingForSecondary)
+                    || startNanos.isOlderThan(EvacuationProgress.SECONDARY_SEARCH_TIMEOUT)) {
                 return;
             }
-            Thread.sleep(PAUSE);
+            Thread.sleep(POLL_INTERVAL);
         }
     }
 
-    static void refuseWithoutMajority(JsonNode nodes, String node) {
-        refuse(RestartRules.quorumLoss(nodes(nodes), node));
+    static void checkQuorum(JsonNode nodes, String node) {
+        throwIfRefused(RestartRules.checkQuorum(toNodes(nodes), node));
     }
 
-    static void refuseWithSharedDisks(JsonNode vms, String node) {
-        refuse(RestartRules.sharedDisks(vms(vms), node));
+    static void checkSharedDisks(JsonNode vms, String node) {
+        throwIfRefused(RestartRules.checkSharedDisks(toVms(vms), node));
     }
 
-    static Optional<String> warning(JsonNode nodes, String node) {
-        return RestartRules.warning(nodes(nodes), node);
+    static Optional<String> singleVoterWarning(JsonNode nodes, String node) {
+        return RestartRules.singleVoterWarning(toNodes(nodes), node);
     }
 
-    private static void refuse(Optional<Refusal> refusal) {
+    private static void throwIfRefused(Optional<Refusal> refusal) {
         if (refusal.isPresent()) {
             throw new CliException(refusal.get().reason(), refusal.get().remedy());
         }
     }
 
-    private static boolean isLooking(VmStatus vm) {
-        return vm.state().equals("Running") && vm.lacksSecondServer();
+    private static boolean isSearchingForSecondary(VmStatus vm) {
+        return vm.state().equals("Running") && vm.isMissingSecondServer();
     }
 
-    private static List<Node> nodes(JsonNode nodes) {
-        return nodes.valueStream().map(UpdateGuard::node).toList();
+    private static List<Node> toNodes(JsonNode nodes) {
+        return nodes.valueStream().map(UpdateGuard::toNode).toList();
     }
 
-    private static Node node(JsonNode node) {
-        boolean away = EvacuationProgress.AWAY.contains(node.path("state").asText());
+    private static Node toNode(JsonNode node) {
+        boolean isDown = EvacuationProgress.DOWN_STATES.contains(node.path("state").asText());
         return new Node(
                 node.path("name").asText(),
-                node.path("reachable").asBoolean() && !away,
+                node.path("reachable").asBoolean() && !isDown,
                 node.path("voter").asBoolean(),
                 node.path("needed").asBoolean());
     }
 
-    private static List<Vm> vms(JsonNode vms) {
-        return vms.valueStream().map(VmStatus::of).map(UpdateGuard::vm).toList();
+    private static List<Vm> toVms(JsonNode vms) {
+        return vms.valueStream().map(VmStatus::of).map(UpdateGuard::toVm).toList();
     }
 
-    private static Vm vm(VmStatus vm) {
-        boolean sharedDisk = vm.diskKinds().contains("SHARED");
-        return new Vm(vm.name(), vm.state(), vm.explanation(), vm.primary(), sharedDisk);
+    private static Vm toVm(VmStatus vm) {
+        boolean hasSharedDisk = vm.diskKinds().contains("SHARED");
+        return new Vm(vm.name(), vm.state(), vm.explanation(), vm.primary(), hasSharedDisk);
     }
 }

@@ -35,32 +35,32 @@ final class AdoptionCommands {
                         "Copy the disks and replicate them to a second server, for level component")
         private boolean mirror;
 
-        @ArgGroup private Disks disks = new Disks();
+        @ArgGroup private DiskSelection disks = new DiskSelection();
 
         @Option(names = "--check", description = "Only check whether the VM can be adopted")
-        private boolean check;
+        private boolean dryRun;
 
         @Override
         public Integer call() {
             var body =
                     ApiClient.MAPPER.createObjectNode().put("domain", domain).put("mirror", mirror);
-            (disks.original ? Optional.of("original") : disks.old)
+            (disks.useOriginalDisks ? Optional.of("original") : disks.oldDisks)
                     .ifPresent(choice -> body.put("disks", choice));
-            takeName().ifPresent(name -> body.put("name", name));
+            consumeName().ifPresent(name -> body.put("name", name));
             return run(session ->
-                    finish(
+                    awaitAndPrintResult(
                             session,
                             session.client()
-                                    .lines(
+                                    .openStream(
                                             "POST",
-                                            "/adoptions?dryRun=" + check,
+                                            "/adoptions?dryRun=" + dryRun,
                                             Optional.of(ApiClient.Content.json(body))),
                             domain));
         }
     }
 
     /** Which data a VM gets that was adopted before. */
-    static final class Disks {
+    static final class DiskSelection {
         @Option(
                 names = "--with-old-disks",
                 arity = "0..1",
@@ -68,13 +68,13 @@ final class AdoptionCommands {
                 paramLabel = "e<N>",
                 description =
                         "Continue with the disks that Belay kept when this VM was deleted. If there are several sets, select one by its latest epoch")
-        private Optional<String> old = Optional.empty();
+        private Optional<String> oldDisks = Optional.empty();
 
         @Option(
                 names = "--with-original-disks",
                 description =
                         "Use the files in the libvirt definition, even if Belay has newer disks")
-        private boolean original;
+        private boolean useOriginalDisks;
     }
 
     @Command(
@@ -89,18 +89,18 @@ final class AdoptionCommands {
 
         @Override
         public Integer call() {
-            return run(session -> post(session, name, "/release"));
+            return run(session -> postAndPrintResult(session, name, "/release"));
         }
     }
 
-    static void post(Session session, String name, String action)
+    static void postAndPrintResult(Session session, String name, String action)
             throws IOException, InterruptedException {
-        finish(session, session.client().lines("POST", ApiPaths.vm(name) + action), name);
+        awaitAndPrintResult(session, session.client().openStream("POST", ApiPaths.vm(name) + action), name);
     }
 
-    private static void finish(Session session, BufferedReader lines, String name)
+    private static void awaitAndPrintResult(Session session, BufferedReader lines, String name)
             throws IOException {
-        var result = session.finish(lines, name).text();
+        var result = session.followToCompletion(lines, name).toJson();
         session.println(
                 session.json()
                         ? result

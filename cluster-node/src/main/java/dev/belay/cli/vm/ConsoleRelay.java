@@ -13,11 +13,11 @@ import org.jspecify.annotations.Nullable;
 
 /** Brings a guest's bytes to a stream, and those of another stream to the guest. */
 final class ConsoleRelay implements WebSocket.Listener {
-    private static final int MOST_AT_ONCE = 16 * 1024;
+    private static final int BUFFER_BYTES = 16 * 1024;
 
     private final OutputStream fromGuest;
     private final Runnable onConnected;
-    private final CompletableFuture<String> over = new CompletableFuture<>();
+    private final CompletableFuture<String> closeReason = new CompletableFuture<>();
 
     private ConsoleRelay(OutputStream fromGuest, Runnable onConnected) {
         this.onConnected = onConnected;
@@ -30,18 +30,18 @@ final class ConsoleRelay implements WebSocket.Listener {
      * @param toGuest is read by a thread of its own until it ends, or the guest does
      * @return why it ended, if the guest's side did; otherwise empty
      */
-    static String hold(
+    static String run(
             ApiClient client,
             String path,
             InputStream toGuest,
             OutputStream fromGuest,
             Runnable onConnected)
             throws InterruptedException {
-        var talk = new ConsoleRelay(fromGuest, onConnected);
-        var socket = client.talk(path, talk);
-        Thread.ofVirtual().name("to-guest").start(() -> talk.send(toGuest, socket));
+        var relay = new ConsoleRelay(fromGuest, onConnected);
+        var socket = client.openWebSocket(path, relay);
+        Thread.ofVirtual().name("to-guest").start(() -> relay.send(toGuest, socket));
         try {
-            return talk.over.get();
+            return relay.closeReason.get();
         } catch (ExecutionException e) {
             throw new AssertionError("The future never completes exceptionally", e);
         } finally {
@@ -50,15 +50,15 @@ final class ConsoleRelay implements WebSocket.Listener {
     }
 
     private void send(InputStream toGuest, WebSocket socket) {
-        var bytes = new byte[MOST_AT_ONCE];
+        var bytes = new byte[BUFFER_BYTES];
         try {
-            for (int read = toGuest.read(bytes); read >= 0; read = toGuest.read(bytes)) {
-                socket.sendBinary(ByteBuffer.wrap(bytes, 0, read), true).get();
+            for (int count = toGuest.read(bytes); count >= 0; count = toGuest.read(bytes)) {
+                socket.sendBinary(ByteBuffer.wrap(bytes, 0, count), true).get();
             }
-            over.complete("");
+            closeReason.complete("");
         } catch (IOException | ExecutionException e) {
             // The other direction tells more, if there is more to tell.
-            over.complete("");
+            closeReason.complete("");
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -73,14 +73,14 @@ final class ConsoleRelay implements WebSocket.Listener {
             fromGuest.flush();
             socket.request(1);
         } catch (IOException e) {
-            over.complete("");
+            closeReason.complete("");
         }
         return null;
     }
 
     @Override
     public @Nullable CompletionStage<?> onClose(WebSocket socket, int status, String reason) {
-        over.complete("The VM's server closed the connection.");
+        closeReason.complete("The VM's server closed the connection.");
         return null;
     }
 
@@ -92,6 +92,6 @@ final class ConsoleRelay implements WebSocket.Listener {
 
     @Override
     public void onError(WebSocket socket, Throwable failure) {
-        over.complete("Connection lost: " + failure.getMessage());
+        closeReason.complete("Connection lost: " + failure.getMessage());
     }
 }

@@ -19,10 +19,10 @@ final class DeleteBackupOptions {
     private boolean removeSnapshots;
 
     /** Returns the snapshots to remove, which has to be asked while the VM exists. */
-    List<ObjectNode> snapshots(Session session, String name) throws InterruptedException {
+    List<ObjectNode> snapshotsToRemove(Session session, String name) throws InterruptedException {
         return removeSnapshots
                 ? new BackupList(session)
-                        .ofExisting(name).stream()
+                        .listForVm(name).stream()
                                 .filter(row -> row.path("snapshot").asBoolean())
                                 .toList()
                 : List.of();
@@ -31,35 +31,35 @@ final class DeleteBackupOptions {
     /** Runs after the deletion, so that a refused deletion removes nothing. */
     void cleanUp(Session session, String name, List<ObjectNode> snapshots)
             throws InterruptedException {
-        if (removeSchedule && isScheduled(session, name)) {
-            session.client().change("DELETE", ApiPaths.vm(name) + "/backup/plan");
+        if (removeSchedule && hasBackupSchedule(session, name)) {
+            session.client().sendWithoutBody("DELETE", ApiPaths.vm(name) + "/backup/plan");
         }
         for (var snapshot : snapshots) {
             new BackupList(session).remove(snapshot);
         }
         try {
-            reportWhatIsKept(session, name);
+            reportRetainedBackups(session, name);
         } catch (CliException e) {
             // The deletion succeeded, so this must not change the exit code.
             session.err().println("WARNING: Cannot list the VM's backups: " + e.getMessage());
         }
     }
 
-    private static boolean isScheduled(Session session, String name) throws InterruptedException {
+    private static boolean hasBackupSchedule(Session session, String name) throws InterruptedException {
         return session.client().get("/backups").body().findValuesAsText("vm").contains(name);
     }
 
-    private void reportWhatIsKept(Session session, String name) throws InterruptedException {
-        if (!removeSchedule && isScheduled(session, name)) {
+    private void reportRetainedBackups(Session session, String name) throws InterruptedException {
+        if (!removeSchedule && hasBackupSchedule(session, name)) {
             session.err()
                     .printf(
                             "Its backup schedule is kept, also for a new VM of that name. To remove it: belay vm backup %s --every never%n",
                             name);
         }
         // A VM that was running exists until it has stopped.
-        var remaining = session.client().find(ApiPaths.vm(name) + "/backups");
-        if (remaining.filter(answer -> !answer.body().isEmpty()).isPresent()
-                || new BackupList(session).isDeleted(name)) {
+        var backupsResponse = session.client().find(ApiPaths.vm(name) + "/backups");
+        if (backupsResponse.filter(response -> !response.body().isEmpty()).isPresent()
+                || new BackupList(session).isDeletedVm(name)) {
             session.err()
                     .println(
                             "To list the backups and snapshots that are kept: belay vm backups "

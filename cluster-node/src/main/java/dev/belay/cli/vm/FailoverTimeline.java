@@ -1,7 +1,7 @@
 package dev.belay.cli.vm;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.cli.common.Table;
+import dev.belay.cli.common.TextTable;
 import java.io.PrintWriter;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -14,27 +14,27 @@ final class FailoverTimeline {
         if (failovers.isEmpty()) {
             out.println("VM '%s' has had no failovers.".formatted(vm));
         }
-        var gap = "";
+        var separator = "";
         for (var failover : failovers) {
-            out.print(gap);
+            out.print(separator);
             print(out, failover);
-            gap = System.lineSeparator();
+            separator = System.lineSeparator();
         }
     }
 
     private static void print(PrintWriter out, JsonNode failover) {
-        var end = failover.path("totalMs");
+        var totalMillis = failover.path("totalMs");
         out.println(
                 "%s: %s, %s"
                         .formatted(
                                 failover.path("planned").asBoolean()
                                         ? "Planned migration"
                                         : "Failover " + failover.path("number").asInt(),
-                                servers(failover),
-                                end.isNull()
+                                describeServers(failover),
+                                totalMillis.isNull()
                                         ? "in progress"
-                                        : seconds(end.asLong()) + " in total"));
-        out.println("  start  " + millis(failover.path("startedAt").asText()));
+                                        : formatSeconds(totalMillis.asLong()) + " in total"));
+        out.println("  start  " + parseTimestamp(failover.path("startedAt").asText()));
         out.println("  cause  " + failover.path("cause").asText());
         var steps = failover.path("steps");
         int width = 0;
@@ -42,32 +42,32 @@ final class FailoverTimeline {
             width = Math.max(width, step.path("where").asText().length());
         }
         for (var step : steps) {
-            var where = step.path("where").asText();
-            var took = step.path("tookMs");
+            var location = step.path("where").asText();
+            var durationMillis = step.path("tookMs");
             out.println(
                     "  %11s  %s%s  %s%s"
                             .formatted(
-                                    "+" + seconds(step.path("afterMs").asLong()),
-                                    where,
-                                    " ".repeat(width - where.length()),
+                                    "+" + formatSeconds(step.path("afterMs").asLong()),
+                                    location,
+                                    " ".repeat(width - location.length()),
                                     step.path("what").asText(),
-                                    took.isNull() ? "" : " (took " + seconds(took.asLong()) + ")"));
+                                    durationMillis.isNull() ? "" : " (took " + formatSeconds(durationMillis.asLong()) + ")"));
         }
     }
 
-    private static String servers(JsonNode failover) {
+    private static String describeServers(JsonNode failover) {
         var from = failover.path("from").asText();
         return failover.path("to").asText().equals(from)
                 ? "stays on " + from
-                : "from %s to %s".formatted(from, Table.text(failover.path("to")));
+                : "from %s to %s".formatted(from, TextTable.formatValue(failover.path("to")));
     }
 
     /** Drops what is finer than a millisecond: no node's clock is that exact. */
-    private static Instant millis(String time) {
+    private static Instant parseTimestamp(String time) {
         return Instant.parse(time).truncatedTo(ChronoUnit.MILLIS);
     }
 
-    private static String seconds(long millis) {
+    private static String formatSeconds(long millis) {
         return "%.3f s".formatted(millis / 1000.0);
     }
 }

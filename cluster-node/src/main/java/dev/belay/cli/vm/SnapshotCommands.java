@@ -29,7 +29,7 @@ final class SnapshotCommands {
                 "Take a snapshot of a VM's mirrored disks. The VM keeps running.",
                 "Memory is not included. The command returns once the point in time is fixed, and the snapshot is saved in the background."
             })
-    static final class Snapshot extends VmSubcommand {
+    static final class TakeSnapshot extends VmSubcommand {
         @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
         private String name = "";
 
@@ -40,20 +40,20 @@ final class SnapshotCommands {
         private String snapshot = "";
 
         @Option(names = "--wait", description = "Wait until the snapshot is saved")
-        private boolean wait;
+        private boolean waitUntilSaved;
 
         @Override
         public Integer call() {
             return run(session -> {
-                var path = ApiPaths.vm(name) + "/snapshots?as=" + ApiPaths.encoded(snapshot);
-                if (wait) {
-                    var done = session.finish(session.client().lines("POST", path), name);
+                var path = ApiPaths.vm(name) + "/snapshots?as=" + ApiPaths.encode(snapshot);
+                if (waitUntilSaved) {
+                    var completion = session.followToCompletion(session.client().openStream("POST", path), name);
                     session.println(
                             session.json()
-                                    ? done.text()
+                                    ? completion.toJson()
                                     : "Snapshot %s of %s is saved in %s on server %s."
                                             .formatted(
-                                                    snapshot, name, done.folder(), done.server()));
+                                                    snapshot, name, completion.backupDirectory(), completion.server()));
                 } else {
                     session.printLine(
                             session.client().startTask(path),
@@ -68,7 +68,7 @@ final class SnapshotCommands {
     @Command(
             name = "snapshots",
             description = "List or remove snapshots.")
-    static final class Snapshots extends VmSubcommand {
+    static final class ListOrRemoveSnapshots extends VmSubcommand {
         @Parameters(
                 arity = "0..1",
                 paramLabel = "<name>",
@@ -79,51 +79,51 @@ final class SnapshotCommands {
                 names = "--remove",
                 paramLabel = "<snapshot>",
                 description = "Remove this snapshot or backup of the VM, by name or directory")
-        private Optional<String> remove = Optional.empty();
+        private Optional<String> snapshotToRemove = Optional.empty();
 
         @Option(
                 names = "--deleted",
                 description = "Those of deleted VMs, even if a new VM has the name")
-        private boolean deleted;
+        private boolean forDeletedVms;
 
         @Option(
                 names = "--all",
                 description = "With --json: include pending, failed and unavailable snapshots")
-        private boolean all;
+        private boolean includeUnusable;
 
         @Override
         public Integer call() {
             return run(session -> {
-                var list = new BackupList(session);
-                boolean isDeleted = deleted || (name.isPresent() && list.isDeleted(name.get()));
-                if (remove.isEmpty()) {
-                    list.print(isDeleted ? list.ofDeleted(name) : ofExisting(list), true, all);
+                var backups = new BackupList(session);
+                boolean useDeletedVms = forDeletedVms || (name.isPresent() && backups.isDeletedVm(name.get()));
+                if (snapshotToRemove.isEmpty()) {
+                    backups.print(useDeletedVms ? backups.listForDeletedVms(name) : listForExistingVms(backups), true, includeUnusable);
                     return;
                 }
                 var path =
-                        ApiPaths.vm(name.orElse("")) + "/backups/" + ApiPaths.encoded(remove.get());
+                        ApiPaths.vm(name.orElse("")) + "/backups/" + ApiPaths.encode(snapshotToRemove.get());
                 session.printLine(
-                        isDeleted
-                                ? list.remove(findDeleted(list, remove.get()))
-                                : session.client().change("DELETE", path),
-                        () -> remove.get() + " was removed.");
+                        useDeletedVms
+                                ? backups.remove(findSnapshotOfDeletedVm(backups, snapshotToRemove.get()))
+                                : session.client().sendWithoutBody("DELETE", path),
+                        () -> snapshotToRemove.get() + " was removed.");
             });
         }
 
-        private List<ObjectNode> ofExisting(BackupList list) throws InterruptedException {
+        private List<ObjectNode> listForExistingVms(BackupList backups) throws InterruptedException {
             if (name.isPresent()) {
-                return list.ofExisting(name.get());
+                return backups.listForVm(name.get());
             }
             var rows = new ArrayList<ObjectNode>();
-            for (var vm : list.session().client().get("/vms").body()) {
-                rows.addAll(list.ofExisting(vm.path("name").asText()));
+            for (var vm : backups.session().client().get("/vms").body()) {
+                rows.addAll(backups.listForVm(vm.path("name").asText()));
             }
             return rows;
         }
 
-        private ObjectNode findDeleted(BackupList list, String snapshot)
+        private ObjectNode findSnapshotOfDeletedVm(BackupList backups, String snapshot)
                 throws InterruptedException {
-            var matches = BackupList.named(list.ofDeleted(name), snapshot);
+            var matches = BackupList.filterByName(backups.listForDeletedVms(name), snapshot);
             if (matches.size() != 1) {
                 throw new CliException(
                         "Deleted VMs with this name have %d snapshots or backups named '%s'. Nothing was changed."
@@ -159,54 +159,54 @@ final class SnapshotCommands {
         private boolean undo;
 
         @Spec
-        private CommandSpec command;
+        private CommandSpec spec;
 
         @Option(
                 names = {"-y", "--yes"},
                 description = "Do not ask for confirmation")
-        private boolean yes;
+        private boolean skipConfirmation;
 
-        @Mixin private final WaitOptions waiting = new WaitOptions();
+        @Mixin private final WaitOptions waitOptions = new WaitOptions();
 
         @Override
         public Integer call() {
             if (undo != snapshot.isEmpty()) {
                 throw new ParameterException(
-                        command.commandLine(), "Specify either <snapshot> or --undo");
+                        spec.commandLine(), "Specify either <snapshot> or --undo");
             }
             if (undo) {
                 return run(this::undo);
             }
             return run(session -> {
-                var before = session.client().get(ApiPaths.vm(name)).body();
-                if (!yes) {
-                    session.confirm(question(session));
+                var vmBefore = session.client().get(ApiPaths.vm(name)).body();
+                if (!skipConfirmation) {
+                    session.confirm(confirmationPrompt(session));
                 }
-                session.finish(
+                session.followToCompletion(
                         session.client()
-                                .lines(
+                                .openStream(
                                         "POST",
                                         ApiPaths.vm(name)
                                                 + "/revert?to="
-                                                + ApiPaths.encoded(snapshot)),
+                                                + ApiPaths.encode(snapshot)),
                         "Verifying " + snapshot);
                 session.report(
                         "Reverting %1$s to %2$s. The replaced disks are kept, and use space until you remove them (belay vm disks %1$s). To return to them: belay vm revert %1$s --undo"
                                 .formatted(name, snapshot));
-                boolean runs = before.path("desired").asText().equals("RUNNING");
-                VmOutput.tell(
+                boolean shouldRun = vmBefore.path("desired").asText().equals("RUNNING");
+                VmOutput.printStatus(
                         session,
-                        waiting.until(
-                                runs ? VmStatus.RUNS : WaitOptions.STOPPED,
+                        waitOptions.awaitState(
+                                shouldRun ? VmStatus.RUNNING_STATES : WaitOptions.STOPPED_STATES,
                                 session,
                                 name,
                                 session.client().get(ApiPaths.vm(name))));
             });
         }
 
-        private String question(Session session) throws InterruptedException {
-            var detached =
-                    BackupList.named(new BackupList(session).ofExisting(name), snapshot).stream()
+        private String confirmationPrompt(Session session) throws InterruptedException {
+            var disksToDetach =
+                    BackupList.filterByName(new BackupList(session).listForVm(name), snapshot).stream()
                             .flatMap(row -> row.path("detaches").valueStream())
                             .map(JsonNode::asText)
                             .collect(Collectors.joining(", "));
@@ -214,16 +214,16 @@ final class SnapshotCommands {
                     .formatted(
                             name,
                             snapshot,
-                            detached.isEmpty()
+                            disksToDetach.isEmpty()
                                     ? ""
-                                    : ", detaching the disks added since (" + detached + ")");
+                                    : ", detaching the disks added since (" + disksToDetach + ")");
         }
 
         private void undo(Session session) throws InterruptedException {
-            var answer = session.client().change("DELETE", ApiPaths.vm(name) + "/revert");
-            VmOutput.warn(session, answer.body());
+            var response = session.client().sendWithoutBody("DELETE", ApiPaths.vm(name) + "/revert");
+            VmOutput.printWarnings(session, response.body());
             session.printLine(
-                    answer,
+                    response,
                     () ->
                             "%1$s has its disks from before the revert again. To start it: belay vm start %1$s"
                                     .formatted(name));
@@ -241,13 +241,13 @@ final class SnapshotCommands {
         private String name = "";
 
         @Parameters(index = "1", paramLabel = "<new-name>", description = "Name of the copy")
-        private String copy = "";
+        private String cloneName = "";
 
         @Option(
                 names = "--from",
                 paramLabel = "<snapshot>",
                 description = "Copy this snapshot or backup instead of the current disks")
-        private Optional<String> from = Optional.empty();
+        private Optional<String> sourceSnapshot = Optional.empty();
 
         @Override
         public Integer call() {
@@ -255,14 +255,14 @@ final class SnapshotCommands {
                 var path =
                         ApiPaths.vm(name)
                                 + "/clone?as="
-                                + ApiPaths.encoded(copy)
-                                + from.map(text -> "&from=" + ApiPaths.encoded(text)).orElse("");
-                session.finish(session.client().lines("POST", path), name);
+                                + ApiPaths.encode(cloneName)
+                                + sourceSnapshot.map(text -> "&from=" + ApiPaths.encode(text)).orElse("");
+                session.followToCompletion(session.client().openStream("POST", path), name);
                 session.printLine(
-                        session.client().get(ApiPaths.vm(copy)),
+                        session.client().get(ApiPaths.vm(cloneName)),
                         () ->
                                 "%1$s was created and is stopped. If the guest has a static IP address, it will conflict with %2$s. To start it: belay vm start %1$s"
-                                        .formatted(copy, name));
+                                        .formatted(cloneName, name));
             });
         }
     }

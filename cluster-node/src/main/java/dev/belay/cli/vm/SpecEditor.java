@@ -28,49 +28,49 @@ final class SpecEditor {
         var yaml = new YAMLMapper();
         // The API accepts its own output, which it recognizes by these three fields.
         var status = vm.<ObjectNode>deepCopy().retain("state", "epoch", "explanation");
-        var shown =
-                yaml.writeValueAsString(settings(vm))
+        var originalYaml =
+                yaml.writeValueAsString(editableFields(vm))
                         + yaml.writeValueAsString(status)
                                 .replaceFirst("---", "# Status. Leave these fields as they are.");
-        var file = Files.writeString(Files.createTempFile("belay-vm-", ".yaml"), shown);
+        var file = Files.writeString(Files.createTempFile("belay-vm-", ".yaml"), originalYaml);
         // The variable may contain options, as it does for git.
-        int exit =
+        int exitCode =
                 Tool.of(List.of("sh", "-c", "${VISUAL:-${EDITOR:-vi}} \"$1\"", "sh", file.toString()))
                         .withRedirects(Redirect.INHERIT, Redirect.INHERIT, Redirect.INHERIT)
                         .spawn()
                         .waitFor();
-        var kept =
+        var recoveryHint =
                 "Your edits are in %1$s. Review them, then run: belay vm change %2$s -f %1$s"
                         .formatted(file, name);
-        if (exit != 0) {
+        if (exitCode != 0) {
             throw new CliException(
                     "The editor ($EDITOR) exited with code %d. Nothing was changed."
-                            .formatted(exit),
-                    kept);
+                            .formatted(exitCode),
+                    recoveryHint);
         }
-        if (Files.readString(file).equals(shown)) {
+        if (Files.readString(file).equals(originalYaml)) {
             Files.delete(file);
             session.println("Nothing was changed.");
             return;
         }
         try {
-            if (!settings(session.client().get(ApiPaths.vm(name)).body()).equals(settings(vm))) {
+            if (!editableFields(session.client().get(ApiPaths.vm(name)).body()).equals(editableFields(vm))) {
                 throw new CliException(
                         "Someone else changed the VM while you were editing. Nothing was changed.",
-                        kept);
+                        recoveryHint);
             }
-            var answer =
+            var response =
                     session.client().send("PUT", ApiPaths.vm(name), SpecFile.read(file.toString()));
             Files.delete(file);
-            VmOutput.warn(session, answer.body());
-            VmOutput.tell(session, answer);
+            VmOutput.printWarnings(session, response.body());
+            VmOutput.printStatus(session, response);
         } catch (CliException e) {
-            throw new CliException(String.valueOf(e.getMessage()), kept);
+            throw new CliException(String.valueOf(e.getMessage()), recoveryHint);
         }
     }
 
-    private static ObjectNode settings(JsonNode vm) {
+    private static ObjectNode editableFields(JsonNode vm) {
         return vm.<ObjectNode>deepCopy()
-                .remove(SpecFields.STATUS.stream().filter(field -> !field.equals("name")).toList());
+                .remove(SpecFields.STATUS_FIELDS.stream().filter(field -> !field.equals("name")).toList());
     }
 }

@@ -15,25 +15,25 @@ final class SpecFile {
             names = {"-f", "--file"},
             paramLabel = "<file>",
             description = "VM specification. Use '-' for stdin")
-    void option(String named) {
-        file = named;
-        isFile = true;
+    void setFromOption(String value) {
+        file = value;
+        isFromOption = true;
     }
 
     @Parameters(
             arity = "0..1",
             paramLabel = "<file>",
             description = "Same as --file. With --memory, --disk or the like: the VM's name")
-    void word(String named) {
-        file = named;
+    void setFromParameter(String value) {
+        file = value;
     }
 
     String file = "";
-    private boolean isFile;
+    private boolean isFromOption;
 
     /** Returns the argument as the name of a VM that options describe. */
-    String name() {
-        if (isFile || file.matches(".*[./].*")) {
+    String asVmName() {
+        if (isFromOption || file.matches(".*[./].*")) {
             throw new CliException(
                     "Options such as --memory cannot be combined with a file.",
                     "Put them in the file, or specify a VM name instead.");
@@ -43,12 +43,12 @@ final class SpecFile {
 
     static Content read(String file) throws IOException {
         // JSON is YAML too; only its errors are told better when it is read as JSON.
-        var type = file.endsWith(".json") ? "application/json" : "application/yaml";
+        var contentType = file.endsWith(".json") ? "application/json" : "application/yaml";
         if (file.equals("-")) {
-            return new Content(type, System.in.readAllBytes());
+            return new Content(contentType, System.in.readAllBytes());
         }
         try {
-            return new Content(type, Files.readAllBytes(Path.of(file)));
+            return new Content(contentType, Files.readAllBytes(Path.of(file)));
         } catch (NoSuchFileException e) {
             throw new CliException(
                     "File not found: " + file + ".",

@@ -16,8 +16,8 @@ final class VmAddressesCommand extends VmSubcommand {
     @Override
     public Integer call() {
         return run(session -> {
-            var answer = session.client().get(ApiPaths.vm(name) + "/addresses");
-            session.printTable(answer, "bridge", "mac", "addresses");
+            var response = session.client().get(ApiPaths.vm(name) + "/addresses");
+            session.printTable(response, "bridge", "mac", "addresses");
         });
     }
 }

@@ -1,13 +1,13 @@
 package dev.belay.cli.vm;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.cli.backup.BackupCheck;
+import dev.belay.cli.backup.BackupVerifier;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Content;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
-import dev.belay.cli.common.Target;
+import dev.belay.cli.common.ConnectionOptions;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.ZoneId;
@@ -33,7 +33,7 @@ import picocli.CommandLine.Spec;
             "'verify' checks one backup, or all backups in a directory, against their checksums. It works without a cluster. Exit codes: 0 intact, 1 damaged, 3 not verified (no checksums, or permission denied)."
         })
 final class VmBackupCommand extends VmSubcommand {
-    private static final int NOT_VERIFIED = 3;
+    private static final int EXIT_NOT_VERIFIED = 3;
 
     @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
     private String name;
@@ -44,7 +44,7 @@ final class VmBackupCommand extends VmSubcommand {
             arity = "0..1",
             paramLabel = "<directory>",
             description = "After 'verify': a backup, or a directory of backups")
-    private Optional<Path> toVerify = Optional.empty();
+    private Optional<Path> directoryToVerify = Optional.empty();
 
     @Option(
             names = "--series",
@@ -57,7 +57,7 @@ final class VmBackupCommand extends VmSubcommand {
             names = "--accept-mount",
             description =
                     "Proceed even if the directory is on different storage than at the last backup")
-    private boolean acceptMount;
+    private boolean acceptChangedMount;
 
     @Option(
             names = "--full",
@@ -70,147 +70,147 @@ final class VmBackupCommand extends VmSubcommand {
             paramLabel = "<directory>",
             description =
                     "Target directory, such as an NFS mount. It must exist on the VM's servers. Each backup gets a subdirectory")
-    private String to = "";
+    private String targetDir = "";
 
     @Option(
             names = "--keep",
             paramLabel = "<number>",
             description =
                     "Keep this many backups of the series; older ones are removed once this one is complete. Default: keep all")
-    private Optional<Integer> keep = Optional.empty();
+    private Optional<Integer> keepCount = Optional.empty();
 
     @Option(
             names = "--every",
             paramLabel = "day|never",
             description =
                     "day: back up now and then daily, and alert on failed or missed backups. never: remove the schedule")
-    private String every = "";
+    private String frequency = "";
 
     @Option(
             names = "--at",
             paramLabel = "<time>",
             description = "With --every day: local time of day. Default: 03:00")
-    private Optional<String> at = Optional.empty();
+    private Optional<String> timeOfDay = Optional.empty();
 
     @Spec
     private CommandSpec spec;
 
     @Override
     public Integer call() {
-        fault().ifPresent(fault -> {
-            throw new ParameterException(spec.commandLine(), fault);
+        findUsageError().ifPresent(error -> {
+            throw new ParameterException(spec.commandLine(), error);
         });
-        if (toVerify.isPresent()) {
-            return verify(toVerify.get());
+        if (directoryToVerify.isPresent()) {
+            return verify(directoryToVerify.get());
         }
-        return switch (every) {
-            case "day" -> run(this::plan);
-            case "never" -> run(this::end);
-            default -> run(this::saveNow);
+        return switch (frequency) {
+            case "day" -> run(this::setSchedule);
+            case "never" -> run(this::removeSchedule);
+            default -> run(this::backUpNow);
         };
     }
 
-    private int verify(Path folder) {
-        var code = new AtomicInteger(Target.FAILED);
+    private int verify(Path directory) {
+        var exitCode = new AtomicInteger(ConnectionOptions.EXIT_FAILURE);
         run(session ->
-                code.set(
-                        switch (new BackupCheck(session.err()).report(folder, session)) {
+                exitCode.set(
+                        switch (new BackupVerifier(session.err()).verifyAndReport(directory, session)) {
                             case INTACT -> 0;
-                            case UNVERIFIABLE -> NOT_VERIFIED;
-                            case DAMAGED -> Target.FAILED;
+                            case UNVERIFIABLE -> EXIT_NOT_VERIFIED;
+                            case DAMAGED -> ConnectionOptions.EXIT_FAILURE;
                         }));
-        return code.get();
+        return exitCode.get();
     }
 
-    private Optional<String> fault() {
-        boolean verifies = name.equals("verify") && to.isEmpty() && every.isEmpty();
-        if (verifies || toVerify.isPresent()) {
+    private Optional<String> findUsageError() {
+        boolean isVerify = name.equals("verify") && targetDir.isEmpty() && frequency.isEmpty();
+        if (isVerify || directoryToVerify.isPresent()) {
             return Optional.of("Specify either '<name> --to <directory>' or 'verify <directory>'")
-                    .filter(_ -> !verifies || toVerify.isEmpty());
+                    .filter(_ -> !isVerify || directoryToVerify.isEmpty());
         }
-        if (!every.isEmpty() && (series.isPresent() || acceptMount)) {
+        if (!frequency.isEmpty() && (series.isPresent() || acceptChangedMount)) {
             return Optional.of(
                     "--series and --accept-mount apply to a single backup and cannot be used with --every");
         }
-        if (!every.isEmpty() && full) {
+        if (!frequency.isEmpty() && full) {
             return Optional.of("--full applies to a single backup and cannot be used with --every");
         }
-        if (every.equals("never")) {
+        if (frequency.equals("never")) {
             return Optional.of("--to, --keep and --at cannot be used with --every never")
-                    .filter(_ -> !to.isEmpty() || keep.isPresent() || at.isPresent());
+                    .filter(_ -> !targetDir.isEmpty() || keepCount.isPresent() || timeOfDay.isPresent());
         }
-        if (!every.isEmpty() && !every.equals("day")) {
-            return Optional.of("--every must be day or never, not '%s'".formatted(every));
+        if (!frequency.isEmpty() && !frequency.equals("day")) {
+            return Optional.of("--every must be day or never, not '%s'".formatted(frequency));
         }
-        if (to.isEmpty()) {
+        if (targetDir.isEmpty()) {
             return Optional.of("A target directory is required, such as --to /backup");
         }
-        return at.filter(_ -> every.isEmpty()).map(_ -> "--at requires --every day");
+        return timeOfDay.filter(_ -> frequency.isEmpty()).map(_ -> "--at requires --every day");
     }
 
-    private void plan(Session session) throws InterruptedException {
+    private void setSchedule(Session session) throws InterruptedException {
         var body = ApiClient.MAPPER.createObjectNode();
-        body.put("to", to).put("zone", ZoneId.systemDefault().getId());
-        keep.ifPresent(number -> body.put("keep", number));
-        at.ifPresent(time -> body.put("at", time));
-        var answer = session.client().send("PUT", planPath(), Content.json(body));
-        var plans =
-                answer.body().valueStream().filter(plan -> plan.path("vm").asText().equals(name));
-        session.print(answer, () -> plans.map(this::inWords).forEach(session::println));
+        body.put("to", targetDir).put("zone", ZoneId.systemDefault().getId());
+        keepCount.ifPresent(number -> body.put("keep", number));
+        timeOfDay.ifPresent(time -> body.put("at", time));
+        var response = session.client().send("PUT", schedulePath(), Content.json(body));
+        var schedules =
+                response.body().valueStream().filter(schedule -> schedule.path("vm").asText().equals(name));
+        session.print(response, () -> schedules.map(this::describeSchedule).forEach(session::println));
     }
 
-    private String inWords(JsonNode plan) {
+    private String describeSchedule(JsonNode schedule) {
         return "%s will be backed up to %s daily at %s (%s)%s. %s. To check the status: belay vm backups"
                 .formatted(
                         name,
-                        to,
-                        plan.path("at").asText(),
-                        plan.path("zone").asText(),
-                        plan.hasNonNull("saved") || plan.hasNonNull("failed")
+                        targetDir,
+                        schedule.path("at").asText(),
+                        schedule.path("zone").asText(),
+                        schedule.hasNonNull("saved") || schedule.hasNonNull("failed")
                                 ? ""
                                 : ", and the first backup starts now",
-                        keep.map("Scheduled backups to keep: %d"::formatted)
+                        keepCount.map("Scheduled backups to keep: %d"::formatted)
                                 .orElse("All backups are kept because --keep was not given"));
     }
 
-    private void end(Session session) throws InterruptedException {
+    private void removeSchedule(Session session) throws InterruptedException {
         session.printLine(
-                session.client().change("DELETE", planPath()),
+                session.client().sendWithoutBody("DELETE", schedulePath()),
                 () ->
                         "Scheduled backups of %s are off. Existing backups are kept."
                                 .formatted(name));
     }
 
-    private String planPath() {
+    private String schedulePath() {
         return ApiPaths.vm(name) + "/backup/plan";
     }
 
-    private void saveNow(Session session) throws IOException, InterruptedException {
+    private void backUpNow(Session session) throws IOException, InterruptedException {
         var path =
                 ApiPaths.vm(name)
                         + "/backup?to="
-                        + ApiPaths.encoded(to)
-                        + keep.map(number -> "&keep=" + number).orElse("")
-                        + series.map(text -> "&series=" + ApiPaths.encoded(text)).orElse("")
-                        + (acceptMount ? "&acceptMount=true" : "")
+                        + ApiPaths.encode(targetDir)
+                        + keepCount.map(number -> "&keep=" + number).orElse("")
+                        + series.map(text -> "&series=" + ApiPaths.encode(text)).orElse("")
+                        + (acceptChangedMount ? "&acceptMount=true" : "")
                         + (full ? "&full=true" : "");
-        var warning = "WARNING: Backup of %s: ".formatted(name);
-        var failure = "The backup failed and left no files behind: ";
-        var done =
-                session.follow("POST", path, name, warning, failure)
+        var warningPrefix = "WARNING: Backup of %s: ".formatted(name);
+        var failurePrefix = "The backup failed and left no files behind: ";
+        var completion =
+                session.followProgress("POST", path, name, warningPrefix, failurePrefix)
                         .orElseThrow(() ->
                                 new CliException(
                                         "Lost the connection to the server that was running the backup. If an incomplete directory remains, a later backup will remove it.",
                                         "Try again. The backup can also be taken from the VM's mirror."));
         var out = session.out();
         if (session.json()) {
-            out.println(done.text());
+            out.println(completion.toJson());
             return;
         }
         out.println(
-                "%s backed up to %s on server %s.".formatted(name, done.folder(), done.server()));
+                "%s backed up to %s on server %s.".formatted(name, completion.backupDirectory(), completion.server()));
         out.flush();
         // Scripts take the new backup's name from stdout.
-        done.removed().forEach(old -> session.report("Removed the older backup " + old));
+        completion.removedBackups().forEach(removed -> session.report("Removed the older backup " + removed));
     }
 }

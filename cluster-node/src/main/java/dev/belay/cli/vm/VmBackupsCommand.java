@@ -3,7 +3,7 @@ package dev.belay.cli.vm;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.backup.BackupList;
 import dev.belay.cli.client.ApiClient;
-import dev.belay.cli.common.Table;
+import dev.belay.cli.common.TextTable;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.time.Instant;
@@ -27,64 +27,64 @@ final class VmBackupsCommand extends VmSubcommand {
             names = "--deleted",
             description =
                     "List the backups and snapshots of deleted VMs, even if a new VM has the name")
-    private boolean deleted;
+    private boolean forDeletedVms;
 
     @Override
     public Integer call() {
-        if (name.isPresent() || deleted) {
+        if (name.isPresent() || forDeletedVms) {
             return run(session -> {
-                var list = new BackupList(session);
-                boolean isDeleted = deleted || list.isDeleted(name.get());
-                list.print(
-                        isDeleted ? list.ofDeleted(name) : list.ofExisting(name.get()),
+                var backups = new BackupList(session);
+                boolean useDeletedVms = forDeletedVms || backups.isDeletedVm(name.get());
+                backups.print(
+                        useDeletedVms ? backups.listForDeletedVms(name) : backups.listForVm(name.get()),
                         false,
                         false);
             });
         }
         return run(session -> {
-            var answer = session.client().get("/backups");
-            session.print(answer, () -> print(session.out(), answer.body()));
+            var response = session.client().get("/backups");
+            session.print(response, () -> print(session.out(), response.body()));
         });
     }
 
-    private static void print(PrintWriter out, JsonNode plans) {
-        if (plans.isEmpty()) {
+    private static void print(PrintWriter out, JsonNode schedules) {
+        if (schedules.isEmpty()) {
             out.println(
                     "No backups are scheduled. To schedule one: belay vm backup <name> --to <directory> --every day");
             return;
         }
         var rows = ApiClient.MAPPER.createArrayNode();
-        for (var plan : plans) {
+        for (var schedule : schedules) {
             rows.addObject()
-                    .put("vm", plan.path("vm").asText())
-                    .put("to", plan.path("to").asText())
-                    .put("keep", plan.path("keep").asText("all"))
+                    .put("vm", schedule.path("vm").asText())
+                    .put("to", schedule.path("to").asText())
+                    .put("keep", schedule.path("keep").asText("all"))
                     .put(
                             "at",
-                            "%s %s".formatted(plan.path("at").asText(), plan.path("zone").asText()))
-                    .put("newest", time(plan.at("/saved/began")))
-                    .put("next", time(plan.path("next")))
-                    .put("last attempt", lastTry(plan));
+                            "%s %s".formatted(schedule.path("at").asText(), schedule.path("zone").asText()))
+                    .put("newest", formatTime(schedule.at("/saved/began")))
+                    .put("next", formatTime(schedule.path("next")))
+                    .put("last attempt", describeLastAttempt(schedule));
         }
-        Table.print(out, rows, "vm", "to", "keep", "at", "newest", "next", "last attempt");
+        TextTable.print(out, rows, "vm", "to", "keep", "at", "newest", "next", "last attempt");
     }
 
-    private static String lastTry(JsonNode plan) {
-        if (plan.hasNonNull("failed")) {
-            return "failed. " + plan.at("/failed/remark").asText();
+    private static String describeLastAttempt(JsonNode schedule) {
+        if (schedule.hasNonNull("failed")) {
+            return "failed. " + schedule.at("/failed/remark").asText();
         }
-        if (!plan.hasNonNull("saved")) {
+        if (!schedule.hasNonNull("saved")) {
             return "-";
         }
-        var took =
+        var duration =
                 Duration.between(
-                        Instant.parse(plan.at("/saved/began").asText()),
-                        Instant.parse(plan.at("/saved/ended").asText()));
+                        Instant.parse(schedule.at("/saved/began").asText()),
+                        Instant.parse(schedule.at("/saved/ended").asText()));
         return "completed in %d s. %s"
-                .formatted(took.toSeconds(), plan.at("/saved/remark").asText());
+                .formatted(duration.toSeconds(), schedule.at("/saved/remark").asText());
     }
 
-    private static String time(JsonNode instant) {
+    private static String formatTime(JsonNode instant) {
         return instant.isTextual()
                 ? Instant.parse(instant.asText()).truncatedTo(ChronoUnit.SECONDS).toString()
                 : "-";

@@ -59,7 +59,7 @@ final class VmChangeCommand extends VmSubcommand {
             names = "--disk",
             paramLabel = "<disk>=<size>",
             description = "Grow a mirrored disk to this size. Disks cannot shrink")
-    private Map<String, String> disks = new LinkedHashMap<>();
+    private Map<String, String> newDiskSizes = new LinkedHashMap<>();
 
     @Option(
             names = "--secure-boot-2023",
@@ -88,13 +88,13 @@ final class VmChangeCommand extends VmSubcommand {
             names = "--after",
             paramLabel = "<names>",
             description = "Comma-separated VMs that start before this one. '' removes all")
-    private Optional<String> after = Optional.empty();
+    private Optional<String> startAfter = Optional.empty();
 
     @Option(
             names = "--apart",
             paramLabel = "<group>",
             description = "Anti-affinity group. '' removes it")
-    private Optional<String> apart = Optional.empty();
+    private Optional<String> antiAffinityGroup = Optional.empty();
 
     @Option(
             names = "--from-libvirt",
@@ -104,13 +104,13 @@ final class VmChangeCommand extends VmSubcommand {
 
     @Override
     public Integer call() {
-        var fields = fields();
+        var fields = changedFields();
         if (fromLibvirt) {
             if (name.isEmpty() || file.isPresent() || !fields.isEmpty()) {
                 throw new ParameterException(
                         spec.commandLine(), "--from-libvirt takes a VM name and no other changes.");
             }
-            return run(session -> AdoptionCommands.post(session, name.get(), "/from-libvirt"));
+            return run(session -> AdoptionCommands.postAndPrintResult(session, name.get(), "/from-libvirt"));
         }
         if (name.isPresent() && file.isEmpty() && fields.isEmpty() && SpecEditor.hasTerminal()) {
             return run(session -> SpecEditor.edit(session, name.get()));
@@ -123,32 +123,32 @@ final class VmChangeCommand extends VmSubcommand {
         return run(session -> {
             var content = file.isPresent() ? SpecFile.read(file.get()) : Content.json(fields);
             var path = name.map(ApiPaths::vm).orElse("/vms");
-            var answer = session.client().send(file.isPresent() ? "PUT" : "PATCH", path, content);
-            VmOutput.warn(session, answer.body());
-            VmOutput.tell(session, answer);
+            var response = session.client().send(file.isPresent() ? "PUT" : "PATCH", path, content);
+            VmOutput.printWarnings(session, response.body());
+            VmOutput.printStatus(session, response);
         });
     }
 
-    private JsonNode fields() {
+    private JsonNode changedFields() {
         var fields = ApiClient.MAPPER.createObjectNode();
         memory.ifPresent(value -> fields.put("memoryMiB", value));
         cpus.ifPresent(value -> fields.put("cpus", value));
         priority.ifPresent(value -> fields.put("priority", value));
         description.ifPresent(text -> fields.put("description", text));
-        apart.ifPresent(text -> fields.put("apart", text));
-        Map.of("tags", tags, "after", after, "bootOrder", bootOrder)
-                .forEach((field, list) ->
-                        list.ifPresent(text ->
+        antiAffinityGroup.ifPresent(text -> fields.put("apart", text));
+        Map.of("tags", tags, "after", startAfter, "bootOrder", bootOrder)
+                .forEach((field, option) ->
+                        option.ifPresent(text ->
                                 Stream.of(text.split(","))
                                         .map(String::strip)
-                                        .filter(word -> !word.isEmpty())
+                                        .filter(item -> !item.isEmpty())
                                         .forEach(fields.putArray(field)::add)));
         if (secureBoot2023) {
             fields.put("secureBoot2023", true);
         }
-        if (!disks.isEmpty()) {
+        if (!newDiskSizes.isEmpty()) {
             var sizes = fields.putArray("disks");
-            disks.forEach((disk, size) -> sizes.addObject().put("name", disk).put("sizeMiB", size));
+            newDiskSizes.forEach((disk, size) -> sizes.addObject().put("name", disk).put("sizeMiB", size));
         }
         return fields;
     }

@@ -2,7 +2,7 @@ package dev.belay.cli.vm;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
-import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiClient.Content;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
@@ -11,7 +11,7 @@ import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.LoadTable;
 import dev.belay.cli.common.Session;
-import dev.belay.cli.common.Table;
+import dev.belay.cli.common.TextTable;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -35,8 +35,8 @@ import picocli.CommandLine.TypeConversionException;
             VmBackupCommand.class,
             VmBackupsCommand.class,
             VmRestoreCommand.class,
-            SnapshotCommands.Snapshot.class,
-            SnapshotCommands.Snapshots.class,
+            SnapshotCommands.TakeSnapshot.class,
+            SnapshotCommands.ListOrRemoveSnapshots.class,
             SnapshotCommands.Revert.class,
             SnapshotCommands.Clone.class,
             VmImportCommand.class,
@@ -49,14 +49,14 @@ import picocli.CommandLine.TypeConversionException;
             VmTerminalCommand.class
         })
 public final class VmCommand extends ApiCommand {
-    private static final String NAME = "VM name";
-    private static final String DRIVE =
+    private static final String NAME_HELP = "VM name";
+    private static final String DRIVE_HELP =
             "Drive name, as listed under 'cdroms' in the VM specification";
 
     /**
      * The states that end a switchover. Whether a second server has the VM again is not waited for.
      */
-    private static final Set<String> MOVED =
+    private static final Set<String> MIGRATED_STATES =
             Set.of("Running", "Raising", "Lockstep", "Stopped", "Stopping");
 
     enum Level {
@@ -65,22 +65,22 @@ public final class VmCommand extends ApiCommand {
         COMPONENT(Set.of("Running", "Stopped", "Stopping")),
         SYSTEM(Set.of("Lockstep", "Stopped", "Stopping"));
 
-        private final Set<String> reached;
+        private final Set<String> targetStates;
 
-        Level(Set<String> reached) {
-            this.reached = reached;
+        Level(Set<String> targetStates) {
+            this.targetStates = targetStates;
         }
 
         static final class Converter implements ITypeConverter<Level> {
             @Override
-            public Level convert(String word) {
+            public Level convert(String text) {
                 for (var level : values()) {
-                    if (level.name().equalsIgnoreCase(word)) {
+                    if (level.name().equalsIgnoreCase(text)) {
                         return level;
                     }
                 }
                 throw new TypeConversionException(
-                        "must be restart, component or system, not '%s'".formatted(word));
+                        "must be restart, component or system, not '%s'".formatted(text));
             }
         }
     }
@@ -90,15 +90,15 @@ public final class VmCommand extends ApiCommand {
     }
 
     /** Takes only epochs, as a file's name behind the option would be taken for its value. */
-    static final class OldEpoch implements ITypeConverter<String> {
+    static final class EpochConverter implements ITypeConverter<String> {
         @Override
-        public String convert(String word) {
-            if (word.matches("new|kept|e[0-9]{1,18}")) {
-                return word;
+        public String convert(String text) {
+            if (text.matches("new|kept|e[0-9]{1,18}")) {
+                return text;
             }
             throw new TypeConversionException(
                     "must be an epoch such as e7, not '%s'. Put -f before a file name"
-                            .formatted(word));
+                            .formatted(text));
         }
     }
 
@@ -131,54 +131,54 @@ public final class VmCommand extends ApiCommand {
                             fallbackValue = "kept",
                             defaultValue = "new",
                             paramLabel = "e<N>",
-                            converter = OldEpoch.class,
+                            converter = EpochConverter.class,
                             description =
                                     "Reuse the mirrored disks of the last deleted VM with this name. If several left disks behind, select one by its latest epoch")
-                    String disks,
+                    String oldDisks,
             @Option(
                             names = "--with-disks-of",
                             paramLabel = "<name>",
                             description =
                                     "Reuse the mirrored disks of a deleted VM with another name. Use this to rename a VM")
-                    Optional<String> other,
+                    Optional<String> previousVmName,
             @Option(
                             names = "--if-missing",
                             description =
                                     "Succeed without changes if the VM already exists with this specification")
                     boolean ifMissing,
-            @Mixin WaitOptions waiting) {
-        return target.run(session -> {
+            @Mixin WaitOptions waitOptions) {
+        return connection.run(session -> {
             var query =
                     "?start="
                             + !noStart
                             + (ifMissing ? "&ifMissing=true" : "")
-                            + (disks.equals("new") ? "" : "&disks=" + ApiPaths.encoded(disks))
-                            + other.map(vm -> "&of=" + ApiPaths.encoded(vm)).orElse("");
-            var answer =
+                            + (oldDisks.equals("new") ? "" : "&disks=" + ApiPaths.encode(oldDisks))
+                            + previousVmName.map(vm -> "&of=" + ApiPaths.encode(vm)).orElse("");
+            var response =
                     session.client()
                             .send(
                                     "POST",
                                     "/vms" + query,
-                                    flags.areGiven()
-                                            ? flags.specification(source.name())
+                                    flags.isAnySet()
+                                            ? flags.toSpecification(source.asVmName())
                                             : SpecFile.read(source.file));
             var vms =
-                    answer.body().isArray()
-                            ? answer.body().valueStream().toList()
-                            : List.of(answer.body());
-            vms.forEach(vm -> VmOutput.warn(session, vm));
-            if (!answer.body().isArray()) {
-                VmOutput.tell(session, created(answer.body(), waiting, noStart, session, answer));
+                    response.body().isArray()
+                            ? response.body().valueStream().toList()
+                            : List.of(response.body());
+            vms.forEach(vm -> VmOutput.printWarnings(session, vm));
+            if (!response.body().isArray()) {
+                VmOutput.printStatus(session, awaitCreated(response.body(), waitOptions, noStart, session, response));
                 return;
             }
-            var reached = ApiClient.MAPPER.createArrayNode();
+            var results = ApiClient.MAPPER.createArrayNode();
             for (var vm : vms) {
-                var one = new Answer(answer.status(), vm.toString(), vm, answer.current());
-                reached.add(created(vm, waiting, noStart, session, one).body());
+                var vmResponse = new Response(response.status(), vm.toString(), vm, response.isCurrent());
+                results.add(awaitCreated(vm, waitOptions, noStart, session, vmResponse).body());
             }
             session.print(
-                    new Answer(answer.status(), reached.toString(), reached, answer.current()),
-                    () -> reached.forEach(vm -> session.println(VmOutput.line(vm))));
+                    new Response(response.status(), results.toString(), results, response.isCurrent()),
+                    () -> results.forEach(vm -> session.println(VmOutput.statusLine(vm))));
         });
     }
 
@@ -186,97 +186,97 @@ public final class VmCommand extends ApiCommand {
      * Waits for a VM that was created or, with {@code --if-missing}, was there already: somebody
      * may have stopped that one.
      */
-    private static Answer created(
-            JsonNode vm, WaitOptions waiting, boolean noStart, Session session, Answer answer)
+    private static Response awaitCreated(
+            JsonNode vm, WaitOptions waitOptions, boolean noStart, Session session, Response response)
             throws InterruptedException {
-        boolean stopped = noStart || vm.path("desired").asText().equals("STOPPED");
-        return waiting.until(
-                stopped ? WaitOptions.STOPPED : VmStatus.RUNS,
+        boolean expectsStopped = noStart || vm.path("desired").asText().equals("STOPPED");
+        return waitOptions.awaitState(
+                expectsStopped ? WaitOptions.STOPPED_STATES : VmStatus.RUNNING_STATES,
                 session,
                 vm.path("name").asText(),
-                answer);
+                response);
     }
 
     @Command(aliases = "ls", description = "List all VMs.")
     int list() {
-        return target.run(session -> {
-            var answer = session.client().get("/vms");
-            session.print(answer, () -> VmOutput.printList(session, answer.body()));
+        return connection.run(session -> {
+            var response = session.client().get("/vms");
+            session.print(response, () -> VmOutput.printList(session, response.body()));
         });
     }
 
     @Command(description = "Show a VM's details.")
-    int show(@Parameters(paramLabel = "<name>", description = NAME) String name) {
-        return target.run(session -> {
-            var answer = session.client().get(ApiPaths.vm(name));
+    int show(@Parameters(paramLabel = "<name>", description = NAME_HELP) String name) {
+        return connection.run(session -> {
+            var response = session.client().get(ApiPaths.vm(name));
             session.print(
-                    answer,
-                    () -> Table.printFields(session.out(), VmOutput.readable(answer.body())));
+                    response,
+                    () -> TextTable.printFields(session.out(), VmOutput.forDisplay(response.body())));
         });
     }
 
     @Command(
             description = "Show a VM's CPU, memory, disk and network load.")
     int load(
-            @Parameters(paramLabel = "<name>", description = NAME) String name,
+            @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
             @Mixin LoadTable table) {
-        return target.run(session -> table.print(session, ApiPaths.vm(name)));
+        return connection.run(session -> table.print(session, ApiPaths.vm(name)));
     }
 
     @Command(description = "Start a VM.")
     int start(
-            @Mixin VmSelection which,
+            @Mixin VmSelection selection,
             @Option(
                             names = "--boot-from",
                             paramLabel = "<drive>",
                             description = "Boot once from the ISO in this CD drive")
-                    Optional<String> drive,
-            @Mixin WaitOptions waiting) {
-        var query = drive.map(name -> "?bootFrom=" + ApiPaths.encoded(name)).orElse("");
-        return target.run(session ->
-                which.each(
+                    Optional<String> bootDrive,
+            @Mixin WaitOptions waitOptions) {
+        var query = bootDrive.map(name -> "?bootFrom=" + ApiPaths.encode(name)).orElse("");
+        return connection.run(session ->
+                selection.forEach(
                         session,
                         name ->
                                 session.client()
-                                        .change("POST", ApiPaths.vm(name) + "/start" + query),
-                        (name, answer) ->
-                                VmOutput.tell(
+                                        .sendWithoutBody("POST", ApiPaths.vm(name) + "/start" + query),
+                        (name, response) ->
+                                VmOutput.printStatus(
                                         session,
-                                        waiting.until(VmStatus.RUNS, session, name, answer))));
+                                        waitOptions.awaitState(VmStatus.RUNNING_STATES, session, name, response))));
     }
 
     @Command(
             description =
                     "Shut down a VM. Without --kill, a running backup, snapshot or verification finishes first.")
     int stop(
-            @Mixin VmSelection which,
+            @Mixin VmSelection selection,
             @Option(
                             names = "--kill",
                             description = "Power off immediately, without a guest shutdown")
                     boolean kill,
-            @Mixin WaitOptions waiting) {
-        return target.run(session ->
-                which.each(
+            @Mixin WaitOptions waitOptions) {
+        return connection.run(session ->
+                selection.forEach(
                         session,
                         name ->
                                 session.client()
-                                        .change("POST", ApiPaths.vm(name) + "/stop?kill=" + kill),
-                        (name, answer) -> {
-                            VmOutput.warn(session, answer.body());
-                            VmOutput.tell(session, waiting.untilStopped(session, name, answer));
+                                        .sendWithoutBody("POST", ApiPaths.vm(name) + "/stop?kill=" + kill),
+                        (name, response) -> {
+                            VmOutput.printWarnings(session, response.body());
+                            VmOutput.printStatus(session, waitOptions.awaitStopped(session, name, response));
                         }));
     }
 
     @Command(description = "Shut down a VM and start it again.")
     int reboot(
-            @Parameters(paramLabel = "<name>", description = NAME) String name,
+            @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
             @Option(names = "--kill", description = "Hard reset, without a guest shutdown")
                     boolean kill,
-            @Mixin WaitOptions waiting) {
-        return target.run(session -> {
-            var answer =
-                    session.client().change("POST", ApiPaths.vm(name) + "/reboot?kill=" + kill);
-            VmOutput.tell(session, waiting.afterShutdown(VmStatus.RUNS, session, name, answer));
+            @Mixin WaitOptions waitOptions) {
+        return connection.run(session -> {
+            var response =
+                    session.client().sendWithoutBody("POST", ApiPaths.vm(name) + "/reboot?kill=" + kill);
+            VmOutput.printStatus(session, waitOptions.awaitStateAfterShutdown(VmStatus.RUNNING_STATES, session, name, response));
         });
     }
 
@@ -286,7 +286,7 @@ public final class VmCommand extends ApiCommand {
                 "restart: the VM restarts on another server if its server fails.%nsystem: the VM runs in lockstep on two servers and keeps running if one fails.%nAt level system, frames that the guest tags itself are dropped, and so is IPv6 unless the NIC has ipv6: held, because lockstep compares only IPv4. Set net.ipv4.tcp_syncookies=2 in the guest so that connections opened just before a failover also survive the next one. On outbound connections, the first data waits for a checkpoint. If a failover comes first, the guest must reconnect."
             })
     int protect(
-            @Parameters(paramLabel = "<name>", description = NAME) String name,
+            @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
             @Option(
                             names = "--level",
                             required = true,
@@ -294,12 +294,12 @@ public final class VmCommand extends ApiCommand {
                             converter = Level.Converter.class,
                             description = "restart, component or system")
                     Level level,
-            @Mixin WaitOptions waiting) {
-        return target.run(session -> {
+            @Mixin WaitOptions waitOptions) {
+        return connection.run(session -> {
             var path =
                     ApiPaths.vm(name) + "/protect?level=" + level.name().toLowerCase(Locale.ROOT);
-            var answer = session.client().change("POST", path);
-            VmOutput.tell(session, waiting.until(level.reached, session, name, answer));
+            var response = session.client().sendWithoutBody("POST", path);
+            VmOutput.printStatus(session, waitOptions.awaitState(level.targetStates, session, name, response));
         });
     }
 
@@ -307,14 +307,14 @@ public final class VmCommand extends ApiCommand {
             description =
                     "Switch a VM at level system over to its secondary and stop the old primary.")
     int switchover(
-            @Parameters(paramLabel = "<name>", description = NAME) String name,
-            @Mixin WaitOptions waiting) {
-        return target.run(session -> {
-            var from = session.client().find(ApiPaths.vm(name)).map(VmCommand::primary);
-            var answer = session.client().change("POST", ApiPaths.vm(name) + "/switchover");
+            @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
+            @Mixin WaitOptions waitOptions) {
+        return connection.run(session -> {
+            var oldPrimary = session.client().find(ApiPaths.vm(name)).map(VmCommand::primaryServer);
+            var response = session.client().sendWithoutBody("POST", ApiPaths.vm(name) + "/switchover");
             // The node that answers may not have read yet what was decided.
-            Predicate<Answer> moved = now -> !from.equals(Optional.of(primary(now)));
-            VmOutput.tell(session, waiting.until(MOVED, moved, session, name, answer));
+            Predicate<Response> hasSwitched = status -> !oldPrimary.equals(Optional.of(primaryServer(status)));
+            VmOutput.printStatus(session, waitOptions.awaitState(MIGRATED_STATES, hasSwitched, session, name, response));
         });
     }
 
@@ -325,25 +325,25 @@ public final class VmCommand extends ApiCommand {
                 "A VM with mirrored disks drops its mirror first and gets a new one afterward."
             })
     int move(
-            @Parameters(paramLabel = "<name>", description = NAME) String name,
+            @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
             @Parameters(paramLabel = "<server>", description = "Target server") String server,
-            @Mixin WaitOptions waiting) {
-        return target.run(session -> {
-            var asked =
+            @Mixin WaitOptions waitOptions) {
+        return connection.run(session -> {
+            var initialResponse =
                     session.client()
-                            .change(
+                            .sendWithoutBody(
                                     "POST",
-                                    ApiPaths.vm(name) + "/move?to=" + ApiPaths.encoded(server));
-            Predicate<Answer> isOver =
-                    now -> now.body().path("movingTo").isNull() || primary(now).equals(server);
-            var answer = waiting.until(MOVED, isOver, session, name, asked);
-            if (waiting.wait && !primary(answer).equals(server)) {
+                                    ApiPaths.vm(name) + "/move?to=" + ApiPaths.encode(server));
+            Predicate<Response> isFinished =
+                    status -> status.body().path("movingTo").isNull() || primaryServer(status).equals(server);
+            var response = waitOptions.awaitState(MIGRATED_STATES, isFinished, session, name, initialResponse);
+            if (waitOptions.wait && !primaryServer(response).equals(server)) {
                 throw new CliException(
                         "%s was not migrated. %s"
-                                .formatted(name, answer.body().path("explanation").asText()),
+                                .formatted(name, response.body().path("explanation").asText()),
                         "For details: belay events " + name);
             }
-            VmOutput.tell(session, answer);
+            VmOutput.printStatus(session, response);
         });
     }
 
@@ -353,18 +353,18 @@ public final class VmCommand extends ApiCommand {
                 "Any ISO already in the drive is ejected by force, so unmount it in the guest first."
             })
     int insert(
-            @Parameters(paramLabel = "<name>", description = NAME) String name,
-            @Parameters(paramLabel = "<drive>", description = DRIVE) String drive,
+            @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
+            @Parameters(paramLabel = "<drive>", description = DRIVE_HELP) String drive,
             @Parameters(
                             paramLabel = "<file>",
                             description =
                                     "ISO: an image name, or an absolute path that is the same on every server")
                     String file) {
-        var medium = ApiClient.MAPPER.createObjectNode().put("image", file);
-        return target.run(session -> {
-            var answer = session.client().send("PUT", drivePath(name, drive), Content.json(medium));
-            VmOutput.warn(session, answer.body());
-            VmOutput.tell(session, answer);
+        var body = ApiClient.MAPPER.createObjectNode().put("image", file);
+        return connection.run(session -> {
+            var response = session.client().send("PUT", drivePath(name, drive), Content.json(body));
+            VmOutput.printWarnings(session, response.body());
+            VmOutput.printStatus(session, response);
         });
     }
 
@@ -374,18 +374,18 @@ public final class VmCommand extends ApiCommand {
                 "The ISO is ejected by force, so unmount it in the guest first."
             })
     int eject(
-            @Parameters(paramLabel = "<name>", description = NAME) String name,
-            @Parameters(paramLabel = "<drive>", description = DRIVE) String drive) {
-        return target.run(session ->
-                VmOutput.tell(session, session.client().change("DELETE", drivePath(name, drive))));
+            @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
+            @Parameters(paramLabel = "<drive>", description = DRIVE_HELP) String drive) {
+        return connection.run(session ->
+                VmOutput.printStatus(session, session.client().sendWithoutBody("DELETE", drivePath(name, drive))));
     }
 
     private static String drivePath(String name, String drive) {
-        return ApiPaths.vm(name) + "/cdroms/" + ApiPaths.encoded(drive);
+        return ApiPaths.vm(name) + "/cdroms/" + ApiPaths.encode(drive);
     }
 
-    private static String primary(Answer answer) {
-        return answer.body().path("primary").asText();
+    private static String primaryServer(Response response) {
+        return response.body().path("primary").asText();
     }
 
     @Command(
@@ -396,39 +396,39 @@ public final class VmCommand extends ApiCommand {
                 "An adopted VM is also removed from libvirt; 'belay vm release' keeps it there."
             })
     int delete(
-            @Parameters(paramLabel = "<name>", description = NAME) String name,
+            @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
             @Option(names = "--force", description = "Power off the VM first if it is running")
                     boolean force,
-            @Mixin DeleteBackupOptions backups) {
-        return target.run(session -> {
-            var snapshots = backups.snapshots(session, name);
-            var mirrored = session.client().find(ApiPaths.vm(name)).filter(VmCommand::isMirrored);
-            var answer = session.client().change("DELETE", ApiPaths.vm(name) + "?force=" + force);
-            VmOutput.warn(session, answer.body());
-            if (isGone(answer)) {
-                session.printLine(answer, () -> name + ": deleted.");
+            @Mixin DeleteBackupOptions backupOptions) {
+        return connection.run(session -> {
+            var snapshots = backupOptions.snapshotsToRemove(session, name);
+            var mirroredVm = session.client().find(ApiPaths.vm(name)).filter(VmCommand::hasMirroredDisk);
+            var response = session.client().sendWithoutBody("DELETE", ApiPaths.vm(name) + "?force=" + force);
+            VmOutput.printWarnings(session, response.body());
+            if (isDeleted(response)) {
+                session.printLine(response, () -> name + ": deleted.");
             } else {
-                VmOutput.tell(session, answer);
+                VmOutput.printStatus(session, response);
             }
-            if (mirrored.isPresent()) {
+            if (mirroredVm.isPresent()) {
                 session.err()
                         .println(
-                                mirrored.get().body().path("epoch").asLong() == 0
+                                mirroredVm.get().body().path("epoch").asLong() == 0
                                         ? "The VM never started, so any disks that were imported for it are removed."
-                                        : mirrored.get().body().hasNonNull("adopted")
+                                        : mirroredVm.get().body().hasNonNull("adopted")
                                                 ? "The VM's mirrored disks were kept; their original files are outdated. To get it back, see 'Undo a deletion' in docs/libvirt.md."
                                                 : "The VM's mirrored disks were kept. To reuse them: belay vm create -f <file> --with-old-disks. To list or remove them: belay vm disks %s."
                                                         .formatted(name));
             }
-            backups.cleanUp(session, name, snapshots);
+            backupOptions.cleanUp(session, name, snapshots);
         });
     }
 
-    private static boolean isGone(Answer answer) {
-        return answer.body().path("state").asText().equals("Absent");
+    private static boolean isDeleted(Response response) {
+        return response.body().path("state").asText().equals("Absent");
     }
 
-    private static boolean isMirrored(Answer vm) {
+    private static boolean hasMirroredDisk(Response vm) {
         return VmStatus.of(vm.body()).diskKinds().stream().anyMatch("mirrored"::equalsIgnoreCase);
     }
 
@@ -439,37 +439,37 @@ public final class VmCommand extends ApiCommand {
                 "For an interactive session, use belay vm terminal."
             })
     int logs(
-            @Parameters(paramLabel = "<name>", description = NAME) String name,
+            @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
             @Option(
                             names = {"-n", "--lines"},
                             paramLabel = "<number>",
                             defaultValue = "100",
                             description = "Maximum number of lines. Default: ${DEFAULT-VALUE}")
                     int lines) {
-        return target.run(session ->
-                ConsoleLog.print(
+        return connection.run(session ->
+                ConsoleLogPrinter.print(
                         session,
                         name,
-                        session.client().text(ApiPaths.vm(name) + "/console?lines=" + lines)));
+                        session.client().getText(ApiPaths.vm(name) + "/console?lines=" + lines)));
     }
 
     @Command(
             description = "Show a timeline of each of a VM's failovers.")
-    int failovers(@Parameters(paramLabel = "<name>", description = NAME) String name) {
-        return target.run(session -> {
-            var answer = session.client().get(ApiPaths.vm(name) + "/failovers");
+    int failovers(@Parameters(paramLabel = "<name>", description = NAME_HELP) String name) {
+        return connection.run(session -> {
+            var response = session.client().get(ApiPaths.vm(name) + "/failovers");
             // A VM that never ran has had no failover, but there is a reason why it does not run.
-            var failing =
+            var failingVm =
                     session.json()
-                            ? Optional.<Answer>empty()
+                            ? Optional.<Response>empty()
                             : session.client()
                                     .find(ApiPaths.vm(name))
                                     .filter(vm -> vm.body().path("failures").asInt() > 0);
             session.print(
-                    answer,
+                    response,
                     () -> {
-                        FailoverTimeline.print(session.out(), name, answer.body());
-                        failing.ifPresent(vm -> session.println(VmOutput.line(vm.body())));
+                        FailoverTimeline.print(session.out(), name, response.body());
+                        failingVm.ifPresent(vm -> session.println(VmOutput.statusLine(vm.body())));
                     });
         });
     }

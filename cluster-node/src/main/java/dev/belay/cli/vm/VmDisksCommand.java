@@ -3,11 +3,11 @@ package dev.belay.cli.vm;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
-import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
-import dev.belay.cli.common.Table;
+import dev.belay.cli.common.TextTable;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -43,37 +43,37 @@ final class VmDisksCommand extends VmSubcommand {
     private boolean remove;
 
     @Option(names = "--yes", description = "Do not ask for confirmation")
-    private boolean yes;
+    private boolean skipConfirmation;
 
     @Override
     public Integer call() {
         return run(session -> {
-            var answer = session.client().get("/disks");
-            var all = answer.body().path("disks").valueStream().filter(this::isMeant).toList();
+            var response = session.client().get("/disks");
+            var files = response.body().path("disks").valueStream().filter(this::matchesFilters).toList();
             if (remove) {
                 remove(
                         session,
-                        all.stream().filter(file -> file.path("free").asBoolean()).toList());
+                        files.stream().filter(file -> file.path("free").asBoolean()).toList());
             } else {
-                session.print(of(answer, all), () -> print(session, all));
+                session.print(withFiles(response, files), () -> print(session, files));
             }
-            for (var silent : answer.body().path("silent")) {
+            for (var unreachableServer : response.body().path("silent")) {
                 session.err()
                         .println(
                                 "Server %s is not responding, so its files are not included."
-                                        .formatted(silent.asText()));
+                                        .formatted(unreachableServer.asText()));
             }
         });
     }
 
     /** The same answer with only these files. */
-    private static Answer of(Answer answer, List<JsonNode> files) {
-        var body = answer.body().<ObjectNode>deepCopy();
+    private static Response withFiles(Response response, List<JsonNode> files) {
+        var body = response.body().<ObjectNode>deepCopy();
         body.putArray("disks").addAll(files);
-        return new Answer(answer.status(), body.toString(), body, answer.current());
+        return new Response(response.status(), body.toString(), body, response.isCurrent());
     }
 
-    private boolean isMeant(JsonNode file) {
+    private boolean matchesFilters(JsonNode file) {
         return name.map(file.path("vm").asText()::equals).orElse(true)
                 && server.map(file.path("server").asText()::equals).orElse(true)
                 && disk.map(file.path("disk").asText()::equals).orElse(true);
@@ -85,7 +85,7 @@ final class VmDisksCommand extends VmSubcommand {
             return;
         }
         var rows = ApiClient.MAPPER.createArrayNode().addAll(files);
-        Table.print(
+        TextTable.print(
                 session.out(),
                 rows,
                 "vm",
@@ -107,7 +107,7 @@ final class VmDisksCommand extends VmSubcommand {
                     session.json() ? "[]" : "Nothing to remove: no matching file is orphaned.");
             return;
         }
-        if (session.json() && !yes) {
+        if (session.json() && !skipConfirmation) {
             throw new CliException(
                     "Nothing was removed: --json cannot prompt for confirmation.",
                     "Review the files without --remove, then run the command again with --yes.");
@@ -116,15 +116,15 @@ final class VmDisksCommand extends VmSubcommand {
             print(session, files);
             session.out().flush();
         }
-        if (!yes && !agreed(session, files.size())) {
+        if (!skipConfirmation && !confirmRemoval(session, files.size())) {
             throw new CliException("Nothing was removed.", "To skip the confirmation, use --yes.");
         }
         var removed = ApiClient.MAPPER.createArrayNode();
         for (var file : files) {
             var path = file.path("path").asText();
             var server = file.path("server").asText();
-            var query = "?server=" + ApiPaths.encoded(server) + "&path=" + ApiPaths.encoded(path);
-            removed.add(session.client().change("DELETE", "/disks" + query).body());
+            var query = "?server=" + ApiPaths.encode(server) + "&path=" + ApiPaths.encode(path);
+            removed.add(session.client().sendWithoutBody("DELETE", "/disks" + query).body());
             if (!session.json()) {
                 session.println("Removed %s on %s.".formatted(path, server));
             }
@@ -134,16 +134,16 @@ final class VmDisksCommand extends VmSubcommand {
         }
     }
 
-    private static boolean agreed(Session session, int count) throws IOException {
+    private static boolean confirmRemoval(Session session, int count) throws IOException {
         session.err()
                 .print(
                         "Permanently delete %s? [y/N] "
                                 .formatted(count == 1 ? "this file" : count + " files"));
         session.err().flush();
-        var answer =
+        var input =
                 new BufferedReader(new InputStreamReader(System.in, Charset.defaultCharset()))
                         .readLine();
-        return answer != null
-                && List.of("y", "yes").contains(answer.strip().toLowerCase(Locale.ROOT));
+        return input != null
+                && List.of("y", "yes").contains(input.strip().toLowerCase(Locale.ROOT));
     }
 }

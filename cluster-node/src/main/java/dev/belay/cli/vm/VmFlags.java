@@ -28,7 +28,7 @@ final class VmFlags {
             paramLabel = "<size>",
             description =
                     "Without a file: size of the mirrored disk, such as 32G. Default: that of the image, or 20G")
-    private Optional<String> disk = Optional.empty();
+    private Optional<String> diskSize = Optional.empty();
 
     @Option(
             names = "--image",
@@ -58,7 +58,7 @@ final class VmFlags {
             names = "--system",
             paramLabel = "<system>",
             description = "Without a file: linux (default) or windows")
-    private Optional<String> system = Optional.empty();
+    private Optional<String> guestOs = Optional.empty();
 
     @Option(
             names = "--firmware",
@@ -66,37 +66,37 @@ final class VmFlags {
             description = "Without a file: bios (default), uefi or uefi-secure")
     private Optional<String> firmware = Optional.empty();
 
-    boolean areGiven() {
+    boolean isAnySet() {
         return !networks.isEmpty()
-                || Stream.of(memory, cpus, disk, image, iso, level, system, firmware)
+                || Stream.of(memory, cpus, diskSize, image, iso, level, guestOs, firmware)
                         .anyMatch(Optional::isPresent);
     }
 
-    ApiClient.Content specification(String name) {
+    ApiClient.Content toSpecification(String name) {
         // Proxmox and virt-install read a bare number as GiB, but a specification reads it as MiB.
-        if (disk.filter(size -> size.strip().matches("[0-9]+")).isPresent()) {
+        if (diskSize.filter(size -> size.strip().matches("[0-9]+")).isPresent()) {
             throw new CliException(
                     "The disk size needs a unit. Nothing was changed.",
-                    "For example: --disk %sG".formatted(disk.orElseThrow().strip()));
+                    "For example: --disk %sG".formatted(diskSize.orElseThrow().strip()));
         }
         var spec =
                 ApiClient.MAPPER
                         .createObjectNode()
                         .put("name", name)
                         .put("memoryMiB", memory.orElse("2G"));
-        Map.of("cpus", cpus, "level", level, "system", system, "firmware", firmware)
+        Map.of("cpus", cpus, "level", level, "system", guestOs, "firmware", firmware)
                 .forEach((field, value) -> value.ifPresent(text -> spec.put(field, text)));
         // The Windows installer has no VirtIO drivers.
-        boolean isWindows = system.filter("windows"::equalsIgnoreCase).isPresent();
-        var root =
+        boolean isWindows = guestOs.filter("windows"::equalsIgnoreCase).isPresent();
+        var rootDisk =
                 spec.putArray("disks")
                         .addObject()
                         .put("name", "root")
                         .put("kind", "mirrored")
                         .put("bus", isWindows ? "sata" : "virtio");
-        image.ifPresent(text -> root.put("image", text));
-        disk.or(() -> Optional.of("20G").filter(_ -> image.isEmpty()))
-                .ifPresent(size -> root.put("sizeMiB", size));
+        image.ifPresent(text -> rootDisk.put("image", text));
+        diskSize.or(() -> Optional.of("20G").filter(_ -> image.isEmpty()))
+                .ifPresent(size -> rootDisk.put("sizeMiB", size));
         iso.ifPresent(text ->
                 spec.putArray("cdroms").addObject().put("name", "install").put("image", text));
         for (var network : networks) {

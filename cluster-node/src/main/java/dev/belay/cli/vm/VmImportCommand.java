@@ -35,7 +35,7 @@ final class VmImportCommand extends VmSubcommand {
     private Path path;
 
     @Option(names = "--print", description = "Show the VM file, and copy nothing")
-    private boolean print;
+    private boolean printOnly;
 
     /** Every command inherits an option of this name, so it cannot be declared here. */
     private Optional<String> name = Optional.empty();
@@ -44,7 +44,7 @@ final class VmImportCommand extends VmSubcommand {
             names = "--system",
             paramLabel = "<system>",
             description = "linux or windows. Required if the source does not say")
-    private Optional<String> system = Optional.empty();
+    private Optional<String> guestOs = Optional.empty();
 
     @Option(
             names = "--network",
@@ -62,15 +62,15 @@ final class VmImportCommand extends VmSubcommand {
 
     @Override
     public Integer call() {
-        name = takeName();
+        name = consumeName();
         return run(this::importVms);
     }
 
     private void importVms(Session session) throws IOException, InterruptedException {
         var result =
-                print
-                        ? session.client().post("/imports?dryRun=true", body()).body()
-                        : copy(session);
+                printOnly
+                        ? session.client().post("/imports?dryRun=true", requestBody()).body()
+                        : runImport(session);
         if (session.json()) {
             session.println(result.toString());
             return;
@@ -81,11 +81,11 @@ final class VmImportCommand extends VmSubcommand {
             // With --print, standard output is only the file.
             vm.path("summary")
                     .forEach(
-                            line -> (print ? session.err() : session.out()).println(line.asText()));
+                            line -> (printOnly ? session.err() : session.out()).println(line.asText()));
             session.out().flush();
             vm.path("warnings").forEach(line -> session.report("WARNING: " + line.asText()));
-            if (print) {
-                session.out().print((vms.size() > 1 ? "---\n" : "") + yaml(vm.path("file")));
+            if (printOnly) {
+                session.out().print((vms.size() > 1 ? "---\n" : "") + toYaml(vm.path("file")));
             } else {
                 session.println(
                         "%1$s was imported on %2$s and is stopped. Make sure that the old VM is off, then run: belay vm start %1$s"
@@ -95,12 +95,12 @@ final class VmImportCommand extends VmSubcommand {
         }
     }
 
-    private JsonNode copy(Session session) throws IOException, InterruptedException {
+    private JsonNode runImport(Session session) throws IOException, InterruptedException {
         try (var lines =
                 session.client()
-                        .lines("POST", "/imports", Optional.of(ApiClient.Content.json(body())))) {
-            var done =
-                    session.follow(
+                        .openStream("POST", "/imports", Optional.of(ApiClient.Content.json(requestBody())))) {
+            var completion =
+                    session.followProgress(
                                     lines,
                                     String.valueOf(path.getFileName()),
                                     "WARNING: ",
@@ -109,34 +109,34 @@ final class VmImportCommand extends VmSubcommand {
                                     new CliException(
                                             "Lost the connection to the server that was importing the VM.",
                                             "Check belay vm list, and retry if the VM is missing."));
-            return ApiClient.MAPPER.readTree(done.text());
+            return ApiClient.MAPPER.readTree(completion.toJson());
         }
     }
 
-    private ObjectNode body() {
-        var body = ApiClient.MAPPER.createObjectNode().put("path", absolute(path));
+    private ObjectNode requestBody() {
+        var body = ApiClient.MAPPER.createObjectNode().put("path", absolutePath(path));
         name.ifPresent(text -> body.put("name", text));
-        system.ifPresent(text -> body.put("system", text));
+        guestOs.ifPresent(text -> body.put("system", text));
         networks.forEach(body.putArray("networks")::add);
-        var list = body.putArray("disks");
+        var diskArray = body.putArray("disks");
         for (var disk : disks) {
-            int start = disk.startsWith("/") ? 0 : disk.indexOf('=') + 1;
-            list.add(disk.substring(0, start) + absolute(Path.of(disk.substring(start))));
+            int pathStart = disk.startsWith("/") ? 0 : disk.indexOf('=') + 1;
+            diskArray.add(disk.substring(0, pathStart) + absolutePath(Path.of(disk.substring(pathStart))));
         }
         return body;
     }
 
-    private static String absolute(Path file) {
+    private static String absolutePath(Path file) {
         return file.toAbsolutePath().normalize().toString();
     }
 
-    private static String yaml(JsonNode file) throws JsonProcessingException {
+    private static String toYaml(JsonNode vmSpec) throws JsonProcessingException {
         return YAMLMapper.builder()
                 .disable(YAMLGenerator.Feature.WRITE_DOC_START_MARKER)
                 .disable(YAMLGenerator.Feature.SPLIT_LINES)
                 .enable(YAMLGenerator.Feature.MINIMIZE_QUOTES)
                 .enable(YAMLGenerator.Feature.INDENT_ARRAYS_WITH_INDICATOR)
                 .build()
-                .writeValueAsString(file);
+                .writeValueAsString(vmSpec);
     }
 }

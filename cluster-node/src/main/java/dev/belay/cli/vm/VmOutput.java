@@ -2,18 +2,18 @@ package dev.belay.cli.vm;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.Session;
-import dev.belay.cli.common.Table;
+import dev.belay.cli.common.TextTable;
 
 /** Prints VMs for people. */
 final class VmOutput {
     private VmOutput() {}
 
     /** Adds the place in the queue to the state of each VM in a list that waits to be started. */
-    private static JsonNode withTurns(JsonNode answer) {
-        var vms = answer.deepCopy();
+    private static JsonNode withQueuePositions(JsonNode originalVms) {
+        var vms = originalVms.deepCopy();
         for (var vm : vms) {
             if (vm.path("turn").isInt() && vm instanceof ObjectNode fields) {
                 fields.put(
@@ -24,8 +24,8 @@ final class VmOutput {
         return vms;
     }
 
-    static JsonNode readable(JsonNode answer) {
-        ObjectNode vm = answer.deepCopy();
+    static JsonNode forDisplay(JsonNode originalVm) {
+        ObjectNode vm = originalVm.deepCopy();
         for (var disk : vm.path("disks")) {
             if (disk.path("sizeMiB").asInt() == 0 && disk instanceof ObjectNode fields) {
                 fields.put("sizeMiB", "same as file");
@@ -43,9 +43,9 @@ final class VmOutput {
             session.println("There are no VMs yet. To create one: belay vm create -f <file>");
             return;
         }
-        Table.print(
+        TextTable.print(
                 session.out(),
-                withTurns(vms),
+                withQueuePositions(vms),
                 "name",
                 "level",
                 "desired",
@@ -55,34 +55,34 @@ final class VmOutput {
                 "secondary",
                 "address",
                 "failovers");
-        tellTroubles(session, vms);
+        printProblems(session, vms);
     }
 
-    static void warn(Session session, JsonNode vm) {
+    static void printWarnings(Session session, JsonNode vm) {
         vm.path("warnings")
                 .forEach(warning -> session.err().println("WARNING: " + warning.asText()));
         session.err().flush();
     }
 
-    static void tell(Session session, Answer answer) {
-        session.printLine(answer, () -> line(answer.body()));
+    static void printStatus(Session session, Response response) {
+        session.printLine(response, () -> statusLine(response.body()));
     }
 
-    static String line(JsonNode vm) {
+    static String statusLine(JsonNode vm) {
         var status = VmStatus.of(vm);
-        var sync = status.state().equals("Raising") ? " The sync continues in the background." : "";
-        return "%s: %s. %s%s".formatted(status.name(), status.state(), status.explanation(), sync);
+        var syncNote = status.state().equals("Raising") ? " The sync continues in the background." : "";
+        return "%s: %s. %s%s".formatted(status.name(), status.state(), status.explanation(), syncNote);
     }
 
     /** Adds a line for each VM that is not well, and for each of which only old news are known. */
-    private static void tellTroubles(Session session, JsonNode vms) {
+    private static void printProblems(Session session, JsonNode vms) {
         for (var vm : vms) {
-            boolean isOld = vm.path("current").isBoolean() && !vm.path("current").asBoolean();
-            boolean isUnwell =
+            boolean isStale = vm.path("current").isBoolean() && !vm.path("current").asBoolean();
+            boolean hasProblem =
                     vm.path("desired").asText().equals("RUNNING") && vm.path("trouble").isTextual();
-            if (isOld || isUnwell) {
-                var why = vm.path(isOld ? "explanation" : "trouble").asText();
-                session.println(vm.path("name").asText() + ": " + why);
+            if (isStale || hasProblem) {
+                var reason = vm.path(isStale ? "explanation" : "trouble").asText();
+                session.println(vm.path("name").asText() + ": " + reason);
             }
         }
     }

@@ -1,6 +1,6 @@
 package dev.belay.cli.vm;
 
-import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
@@ -10,15 +10,15 @@ import java.time.Duration;
 /** Deletes a VM and creates another under its name. The old disks stay on the servers. */
 record VmReplacement(Session session, String name) {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
-    private static final Duration POLL = Duration.ofMillis(250);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
 
-    interface Creation {
-        Answer create() throws InterruptedException;
+    interface VmCreator {
+        Response create() throws InterruptedException;
     }
 
-    Answer with(Creation creation) throws InterruptedException {
+    Response replaceWith(VmCreator creator) throws InterruptedException {
         session.report("Powering off and replacing %s.".formatted(name));
-        session.client().change("DELETE", ApiPaths.vm(name) + "?force=true");
+        session.client().sendWithoutBody("DELETE", ApiPaths.vm(name) + "?force=true");
         var deadline = TimeMark.after(TIMEOUT);
         while (session.client().find(ApiPaths.vm(name)).isPresent()) {
             if (deadline.hasPassed()) {
@@ -28,10 +28,10 @@ record VmReplacement(Session session, String name) {
                         "Check belay vm show %s for the cause, then run this command again."
                                 .formatted(name));
             }
-            Thread.sleep(POLL);
+            Thread.sleep(POLL_INTERVAL);
         }
         try {
-            return creation.create();
+            return creator.create();
         } catch (CliException e) {
             throw new CliException(
                     "The VM '%s' was deleted, but restoring it failed: %s"

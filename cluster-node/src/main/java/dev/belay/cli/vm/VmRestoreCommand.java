@@ -4,11 +4,11 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.backup.BackupManifest;
-import dev.belay.cli.backup.BackupCheck;
+import dev.belay.cli.backup.BackupVerifier;
 import dev.belay.cli.backup.BackupPin;
 import dev.belay.cli.backup.ImageReadCheck;
 import dev.belay.cli.client.ApiClient;
-import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
@@ -36,14 +36,14 @@ final class VmRestoreCommand extends VmSubcommand {
             paramLabel = "<directory>",
             description =
                     "Backup directory. The path must be the same on this machine and on the VM's servers")
-    private Path folder;
+    private Path directory;
 
     @Option(
             names = "--as",
             paramLabel = "<name>",
             description =
                     "Restore under this name, with new MAC addresses and a new UUID. Default: the original name")
-    private Optional<String> as = Optional.empty();
+    private Optional<String> newName = Optional.empty();
 
     @Option(
             names = "--keep-macs",
@@ -62,7 +62,7 @@ final class VmRestoreCommand extends VmSubcommand {
             paramLabel = "<file>",
             description =
                     "Use this edited copy of the backup's vm.json, for example with another bridge")
-    private Optional<Path> file = Optional.empty();
+    private Optional<Path> editedSpecFile = Optional.empty();
 
     @Option(
             names = "--no-start",
@@ -70,7 +70,7 @@ final class VmRestoreCommand extends VmSubcommand {
                     "Do not start the VM, for example to avoid an IP address conflict with the original")
     private boolean noStart;
 
-    @Mixin private final WaitOptions waiting = new WaitOptions();
+    @Mixin private final WaitOptions waitOptions = new WaitOptions();
 
     @Override
     public Integer call() {
@@ -78,85 +78,85 @@ final class VmRestoreCommand extends VmSubcommand {
     }
 
     private void restore(Session session) throws InterruptedException {
-        var backup = BackupCheck.open(folder);
+        var backup = BackupVerifier.open(directory);
         if (!backup.isBackup()) {
             throw new CliException(
-                    "There is no backup in %s: it has no vm.json.".formatted(folder),
+                    "There is no backup in %s: it has no vm.json.".formatted(directory),
                     "Specify the directory of a single backup, such as /backup/web-20261223-031500.");
         }
         // Before the verification, which may take long.
         var name =
-                as.or(() -> file.map(edited -> read(edited).path("name").asText()))
-                        .orElseGet(backup::vm);
-        var existing =
+                newName.or(() -> editedSpecFile.map(specFile -> readSpec(specFile).path("name").asText()))
+                        .orElseGet(backup::vmName);
+        var existingVm =
                 name.isBlank()
-                        ? Optional.<Answer>empty()
+                        ? Optional.<Response>empty()
                         : session.client().find(ApiPaths.vm(name));
-        if (existing.isPresent() && !replace) {
-            throw nameTaken(name);
+        if (existingVm.isPresent() && !replace) {
+            throw nameTakenError(name);
         }
-        if (existing.isPresent()) {
-            if (existing.get().body().has("adopted")) {
+        if (existingVm.isPresent()) {
+            if (existingVm.get().body().has("adopted")) {
                 throw new CliException(
                         "Replacing '%s' would remove it from libvirt and change its hardware."
                                 .formatted(name),
                         "Use belay vm revert, restore it under another name with --as, or delete it first.");
             }
-            refuseForeign(session, backup, name);
+            rejectIfFromOtherCluster(session, backup, name);
         }
         try (var _ = new BackupPin(session, backup.path())) {
-            restore(session, backup, name, existing.isPresent());
+            restore(session, backup, name, existingVm.isPresent());
         }
     }
 
-    private void restore(Session session, BackupDirectory backup, String name, boolean exists)
+    private void restore(Session session, BackupDirectory backup, String name, boolean vmExists)
             throws InterruptedException {
         verify(session, backup);
-        var spec = specification(session, backup);
+        var spec = buildSpec(session, backup);
         var path = "/vms?start=" + !noStart;
-        Answer answer;
-        if (exists) {
+        Response response;
+        if (vmExists) {
             create(session, "/vms?dryRun=true", spec);
             if (backup.manifest().isEmpty()) {
-                ImageReadCheck.of(backup, session.err());
+                ImageReadCheck.verify(backup, session.err());
             }
-            answer = new VmReplacement(session, name).with(() -> create(session, path, spec));
+            response = new VmReplacement(session, name).replaceWith(() -> create(session, path, spec));
         } else {
-            answer = create(session, path, spec);
+            response = create(session, path, spec);
         }
         session.err().println("Created %s from the backup %s.".formatted(name, backup.path()));
-        VmOutput.warn(session, answer.body());
+        VmOutput.printWarnings(session, response.body());
         if (noStart) {
             session.err()
                     .println(
                             "Keep the backup until %s has started, because its disks are copied on first start."
                                     .formatted(name));
         }
-        VmOutput.tell(
-                session, noStart ? answer : waiting.until(VmStatus.RUNS, session, name, answer));
+        VmOutput.printStatus(
+                session, noStart ? response : waitOptions.awaitState(VmStatus.RUNNING_STATES, session, name, response));
     }
 
     /** On a share of several clusters, the backups of different VMs have similar names. */
-    private static void refuseForeign(Session session, BackupDirectory backup, String name)
+    private static void rejectIfFromOtherCluster(Session session, BackupDirectory backup, String name)
             throws InterruptedException {
-        var own =
+        var clusterId =
                 session.client()
                         .find("/cluster/version")
-                        .map(answer -> answer.body().path("clusterId").textValue());
-        var origin = backup.origin().map(BackupManifest.Origin::clusterId);
-        if (own.isPresent() && origin.isPresent() && !own.equals(origin)) {
+                        .map(response -> response.body().path("clusterId").textValue());
+        var backupClusterId = backup.origin().map(BackupManifest.Origin::clusterId);
+        if (clusterId.isPresent() && backupClusterId.isPresent() && !clusterId.equals(backupClusterId)) {
             throw new CliException(
                     "This backup is from another cluster (%s), so it may belong to a different VM. This cluster is %s. Nothing was changed."
-                            .formatted(origin.get(), own.get()),
+                            .formatted(backupClusterId.get(), clusterId.get()),
                     "If it is the right backup, restore it with --as <name>, or first run: belay vm delete %s --force"
                             .formatted(name));
         }
     }
 
     private static void verify(Session session, BackupDirectory backup) {
-        var check = new BackupCheck(session.err());
-        var found = check.verify(backup);
-        switch (found.result()) {
+        var verifier = new BackupVerifier(session.err());
+        var verification = verifier.verify(backup);
+        switch (verification.result()) {
             case INTACT -> {}
             case UNVERIFIABLE ->
                     session.err()
@@ -165,113 +165,113 @@ final class VmRestoreCommand extends VmSubcommand {
             case DAMAGED ->
                     throw new CliException(
                             "The backup is damaged: %s. Nothing was changed."
-                                    .formatted(String.join("; ", found.problems())),
+                                    .formatted(String.join("; ", verification.problems())),
                             "Remove or rename it, so that --keep does not count it. "
-                                    + check.lastGood(backup));
+                                    + verifier.lastGoodBackupHint(backup));
         }
     }
 
-    private Answer create(Session session, String path, ObjectNode spec)
+    private Response create(Session session, String path, ObjectNode spec)
             throws InterruptedException {
         try {
             return session.client().post(path, spec);
         } catch (CliException e) {
             if (e.code().equals("name-taken")) {
-                throw nameTaken(spec.path("name").asText());
+                throw nameTakenError(spec.path("name").asText());
             }
             if (!Set.of("invalid-spec", "no-server-fits").contains(e.code())) {
                 throw e;
             }
             // An installer ISO that is long gone must not prevent a restore.
-            if (BackupDirectory.eject(spec)) {
-                var answer = create(session, path, spec);
+            if (BackupDirectory.ejectIsos(spec)) {
+                var response = create(session, path, spec);
                 session.err()
                         .println(
                                 "WARNING: The VM was restored with empty CD drives. "
                                         + String.valueOf(e.getMessage())
                                                 .replace(" Nothing was changed.", ""));
-                return answer;
+                return response;
             }
-            throw explained(e, spec);
+            throw withRestoreHint(e, spec);
         }
     }
 
-    private CliException explained(CliException refusal, ObjectNode spec) {
-        var original = folder.resolve(BackupDirectory.SPECIFICATION);
-        var edit = "copy %s, edit the copy, and restore with -f <copy>.".formatted(original);
-        for (int k = 0; k < spec.path("disks").size(); k++) {
-            var disk = spec.path("disks").path(k);
-            if (refusal.fields().contains("disks[%d].image".formatted(k))
+    private CliException withRestoreHint(CliException refusal, ObjectNode spec) {
+        var originalSpecFile = directory.resolve(BackupDirectory.SPEC_FILE);
+        var editHint = "copy %s, edit the copy, and restore with -f <copy>.".formatted(originalSpecFile);
+        for (int i = 0; i < spec.path("disks").size(); i++) {
+            var disk = spec.path("disks").path(i);
+            if (refusal.invalidFields().contains("disks[%d].image".formatted(i))
                     && disk.path("path").isTextual()) {
                 var image = disk.path("path").asText();
                 return new CliException(
                         "The disk '%s' is not in the backup. It is based on the image '%s', which this cluster does not have. Nothing was changed."
                                 .formatted(disk.path("name").asText(), image),
                         "Add the image: belay image add <file> --as %s. Or %s"
-                                .formatted(image, edit));
+                                .formatted(image, editHint));
             }
         }
-        if (keepMacs && refusal.fields().stream().anyMatch(field -> field.endsWith(".mac"))) {
+        if (keepMacs && refusal.invalidFields().stream().anyMatch(field -> field.endsWith(".mac"))) {
             return new CliException(
                     String.valueOf(refusal.getMessage()),
                     "Omit --keep-macs, or delete the VM that has the address.");
         }
-        if (as.isPresent() && refusal.fields().contains("name")) {
+        if (newName.isPresent() && refusal.invalidFields().contains("name")) {
             return new CliException(
                     String.valueOf(refusal.getMessage()), "Choose another name with --as.");
         }
         return new CliException(
                 "This cluster cannot create the VM described in %s: %s"
-                        .formatted(file.orElse(original), refusal.getMessage()),
+                        .formatted(editedSpecFile.orElse(originalSpecFile), refusal.getMessage()),
                 refusal.code().equals("no-server-fits")
-                        ? "Add the missing resources to a server. Or " + edit
-                        : "If the backup is from a newer version, update Belay. Otherwise " + edit);
+                        ? "Add the missing resources to a server. Or " + editHint
+                        : "If the backup is from a newer version, update Belay. Otherwise " + editHint);
     }
 
-    private static CliException nameTaken(String name) {
+    private static CliException nameTakenError(String name) {
         return new CliException(
                 "The VM '%s' already exists. Nothing was changed.".formatted(name),
                 "Add --replace to roll it back to this backup, or --as <name> to restore a second VM.");
     }
 
-    private static ObjectNode read(Path edited) {
+    private static ObjectNode readSpec(Path specFile) {
         var hint = "Specify an edited copy of the backup's vm.json.";
         try {
-            if (ApiClient.MAPPER.readTree(edited.toFile()) instanceof ObjectNode spec) {
+            if (ApiClient.MAPPER.readTree(specFile.toFile()) instanceof ObjectNode spec) {
                 return spec;
             }
-            throw new CliException(edited + " is not a JSON object.", hint);
+            throw new CliException(specFile + " is not a JSON object.", hint);
         } catch (JsonProcessingException e) {
             throw new CliException(
-                    "%s is not valid JSON: %s".formatted(edited, e.getOriginalMessage()), hint);
+                    "%s is not valid JSON: %s".formatted(specFile, e.getOriginalMessage()), hint);
         } catch (IOException e) {
             throw new CliException("Cannot read " + e.getMessage(), hint);
         }
     }
 
-    private ObjectNode specification(Session session, BackupDirectory backup) {
+    private ObjectNode buildSpec(Session session, BackupDirectory backup) {
         // The backup may have been moved, or be mounted elsewhere.
         var spec =
                 backup.withImages(
-                        file.map(VmRestoreCommand::read).or(backup::specification).orElseThrow(),
+                        editedSpecFile.map(VmRestoreCommand::readSpec).or(backup::specification).orElseThrow(),
                         backup.path());
-        var unused = backup.imagesNotIn(spec);
-        if (!unused.isEmpty()) {
+        var unusedImages = backup.imagesNotIn(spec);
+        if (!unusedImages.isEmpty()) {
             throw new CliException(
                     "No mirrored disk in %s uses %s, so that data would not be restored. Nothing was changed."
-                            .formatted(file.orElseThrow(), String.join(", ", unused)),
+                            .formatted(editedSpecFile.orElseThrow(), String.join(", ", unusedImages)),
                     "Edit a copy of the backup's vm.json, and keep the image of each mirrored disk.");
         }
 
-        as.filter(name -> !name.equals(spec.path("name").asText()))
+        newName.filter(name -> !name.equals(spec.path("name").asText()))
                 .ifPresent(name -> {
-                    var config =
+                    var networkConfig =
                             spec.at("/cloudInit/networkConfig").asText().toLowerCase(Locale.ROOT);
-                    boolean isBound =
+                    boolean mayBeBoundToMac =
                             !spec.at("/cloudInit/refreshNetwork").asBoolean()
                                     || spec.path("nics").findValuesAsText("mac").stream()
-                                            .anyMatch(config::contains);
-                    if (!keepMacs && spec.hasNonNull("cloudInit") && isBound) {
+                                            .anyMatch(networkConfig::contains);
+                    if (!keepMacs && spec.hasNonNull("cloudInit") && mayBeBoundToMac) {
                         session.err()
                                 .println(
                                         "WARNING: This guest's network may be bound to its old MAC address. If it has no network, restore it with --keep-macs, or with -f and a new cloudInit.instance.");

@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
             "After a failover, reconnect the VNC viewer."
         })
 final class VmScreenCommand extends VmSubcommand {
-    private static final int MOST_WAITING = 8;
+    private static final int BACKLOG = 8;
 
     @Parameters(paramLabel = "<name>", description = "VM name")
     private String name;
@@ -39,20 +39,20 @@ final class VmScreenCommand extends VmSubcommand {
         return run(session -> {
             var path = ApiPaths.vm(name) + "/screen";
             // Whoever has no screen hears so now, and not from a viewer.
-            ConsoleRelay.hold(
+            ConsoleRelay.run(
                     session.client(),
                     path,
                     new ByteArrayInputStream(new byte[0]),
                     OutputStream.nullOutputStream(),
                     () -> {});
-            try (var viewers = listen()) {
+            try (var serverSocket = listen()) {
                 session.println(
                         "VNC for VM %s listening on 127.0.0.1:%d (press Ctrl-C to stop)."
-                                .formatted(name, viewers.getLocalPort()));
+                                .formatted(name, serverSocket.getLocalPort()));
                 session.out().flush();
                 while (true) {
-                    var viewer = viewers.accept();
-                    Thread.ofVirtual().name("viewer").start(() -> show(session, path, viewer));
+                    var viewer = serverSocket.accept();
+                    Thread.ofVirtual().name("viewer").start(() -> relay(session, path, viewer));
                 }
             }
         });
@@ -60,7 +60,7 @@ final class VmScreenCommand extends VmSubcommand {
 
     private ServerSocket listen() throws IOException {
         try {
-            return new ServerSocket(port, MOST_WAITING, InetAddress.getLoopbackAddress());
+            return new ServerSocket(port, BACKLOG, InetAddress.getLoopbackAddress());
         } catch (BindException | IllegalArgumentException e) {
             throw new CliException(
                     "Cannot listen on port %d: %s.".formatted(port, e.getMessage()),
@@ -68,9 +68,9 @@ final class VmScreenCommand extends VmSubcommand {
         }
     }
 
-    private static void show(Session session, String path, Socket viewer) {
+    private static void relay(Session session, String path, Socket viewer) {
         try (viewer) {
-            ConsoleRelay.hold(
+            ConsoleRelay.run(
                     session.client(),
                     path,
                     viewer.getInputStream(),

@@ -26,7 +26,7 @@ final class VmScreenshotCommand extends VmSubcommand {
     @Override
     public Integer call() {
         return run(session -> {
-            var png = session.client().bytes(ApiPaths.vm(name) + "/screenshot");
+            var png = session.client().getBytes(ApiPaths.vm(name) + "/screenshot");
             try {
                 Files.write(file, png);
             } catch (IOException e) {

@@ -1,7 +1,7 @@
 package dev.belay.cli.vm;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
 import java.util.ArrayList;
@@ -19,70 +19,70 @@ final class VmSelection {
     @Option(
             names = "--all",
             description = "All VMs in the cluster, including any that were already stopped")
-    private boolean all;
+    private boolean allVms;
 
     interface Request {
-        Answer ask(String vm) throws InterruptedException;
+        Response send(String vm) throws InterruptedException;
     }
 
-    interface Rest {
-        void follow(String vm, Answer answer) throws InterruptedException;
+    interface ResponseHandler {
+        void handle(String vm, Response response) throws InterruptedException;
     }
 
     /**
      * Asks for all of them before it follows any. What is refused for one holds up none of the
      * others, and is told at the end.
      */
-    void each(Session session, Request request, Rest rest) throws InterruptedException {
-        Map<String, Answer> answers = new LinkedHashMap<>();
-        CliException refused = null;
-        var wanted = wanted(session);
-        for (var vm : wanted) {
+    void forEach(Session session, Request request, ResponseHandler handler) throws InterruptedException {
+        Map<String, Response> responses = new LinkedHashMap<>();
+        CliException lastFailure = null;
+        var selectedVms = selectedVms(session);
+        for (var vm : selectedVms) {
             try {
-                answers.put(vm, request.ask(vm));
+                responses.put(vm, request.send(vm));
             } catch (CliException e) {
-                if (wanted.size() == 1) {
+                if (selectedVms.size() == 1) {
                     throw e;
                 }
                 session.err().println(vm + ": " + e.getMessage());
-                refused = e;
+                lastFailure = e;
             }
         }
-        for (var answer : answers.entrySet()) {
-            rest.follow(answer.getKey(), answer.getValue());
+        for (var entry : responses.entrySet()) {
+            handler.handle(entry.getKey(), entry.getValue());
         }
-        if (refused != null) {
-            throw refused;
+        if (lastFailure != null) {
+            throw lastFailure;
         }
     }
 
-    private List<String> wanted(Session session) throws InterruptedException {
-        if (all != names.isEmpty()) {
+    private List<String> selectedVms(Session session) throws InterruptedException {
+        if (allVms != names.isEmpty()) {
             throw new CliException("Specify either VM names or --all.", "See: belay vm list");
         }
-        if (!all) {
+        if (!allVms) {
             return names;
         }
-        var there = inStartOrder(session.client().get("/vms").body());
-        if (there.isEmpty()) {
+        var vms = inStartOrder(session.client().get("/vms").body());
+        if (vms.isEmpty()) {
             session.err().println("There are no VMs.");
         }
-        return there;
+        return vms;
     }
 
     /** A VM waits only for those that were started before it. */
     private static List<String> inStartOrder(JsonNode vms) {
-        var after = new LinkedHashMap<String, JsonNode>();
-        vms.forEach(vm -> after.put(vm.path("name").asText(), vm.path("after")));
+        var dependenciesByVm = new LinkedHashMap<String, JsonNode>();
+        vms.forEach(vm -> dependenciesByVm.put(vm.path("name").asText(), vm.path("after")));
         var ordered = new ArrayList<String>();
-        List.copyOf(after.keySet()).forEach(vm -> visit(vm, after, ordered));
+        List.copyOf(dependenciesByVm.keySet()).forEach(vm -> visit(vm, dependenciesByVm, ordered));
         return ordered;
     }
 
     private static void visit(String vm, Map<String, JsonNode> unvisited, List<String> ordered) {
-        var before = unvisited.remove(vm);
-        if (before != null) {
-            before.forEach(other -> visit(other.asText(), unvisited, ordered));
+        var dependencies = unvisited.remove(vm);
+        if (dependencies != null) {
+            dependencies.forEach(dependency -> visit(dependency.asText(), unvisited, ordered));
             ordered.add(vm);
         }
     }

@@ -1,6 +1,6 @@
 package dev.belay.cli.vm;
 
-import dev.belay.cli.common.Target;
+import dev.belay.cli.common.ConnectionOptions;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.ParentCommand;
@@ -8,13 +8,13 @@ import picocli.CommandLine.ParentCommand;
 /** A subcommand of {@code belay vm} that has its own class. {@link VmCommand} lists them. */
 abstract class VmSubcommand implements Callable<Integer> {
     @ParentCommand
-    private VmCommand vm;
+    private VmCommand parent;
 
-    final Optional<String> takeName() {
-        return vm.target.takeName();
+    final Optional<String> consumeName() {
+        return parent.connection.consumeName();
     }
 
-    final int run(Target.Work work) {
-        return vm.target.run(work);
+    final int run(ConnectionOptions.SessionAction action) {
+        return parent.connection.run(action);
     }
 }

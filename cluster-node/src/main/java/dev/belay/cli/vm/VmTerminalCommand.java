@@ -20,7 +20,7 @@ import picocli.CommandLine.Parameters;
         })
 final class VmTerminalCommand extends VmSubcommand {
     /** Ctrl-], as of old: no guest needs it. */
-    private static final int END = 0x1d;
+    private static final int DETACH_KEY = 0x1d;
 
     @Parameters(paramLabel = "<name>", description = "VM name")
     private String name;
@@ -29,67 +29,67 @@ final class VmTerminalCommand extends VmSubcommand {
     public Integer call() {
         return run(session -> {
             // A terminal in raw mode needs the carriage return.
-            Runnable announce =
+            Runnable printAttachedNotice =
                     () ->
                             session.err()
                                     .printf(
                                             "Attached to the serial console of %s. Press Ctrl-] to detach.\r%n",
                                             name)
                                     .flush();
-            var before = terminal("-g").strip();
-            if (!before.isEmpty()) {
-                terminal("raw", "-echo");
+            var savedSettings = stty("-g").strip();
+            if (!savedSettings.isEmpty()) {
+                stty("raw", "-echo");
             }
-            String why;
+            String closeReason;
             try {
-                why =
-                        ConsoleRelay.hold(
+                closeReason =
+                        ConsoleRelay.run(
                                 session.client(),
                                 ApiPaths.vm(name) + "/console/stream",
-                                new Typed(System.in),
+                                new DetachableInput(System.in),
                                 System.out,
-                                announce);
+                                printAttachedNotice);
             } finally {
-                if (!before.isEmpty()) {
-                    terminal(before);
+                if (!savedSettings.isEmpty()) {
+                    stty(savedSettings);
                 }
             }
             session.err().println();
-            if (!why.isEmpty()) {
+            if (!closeReason.isEmpty()) {
                 throw new CliException(
-                        why, "After a failover, run this command again to reconnect.");
+                        closeReason, "After a failover, run this command again to reconnect.");
             }
         });
     }
 
     /** Asks or sets the terminal; empty: this is none. */
-    private static String terminal(String... words) throws IOException, InterruptedException {
-        var stty =
-                Tool.of(Stream.concat(Stream.of("stty"), Stream.of(words)).toList())
+    private static String stty(String... args) throws IOException, InterruptedException {
+        var process =
+                Tool.of(Stream.concat(Stream.of("stty"), Stream.of(args)).toList())
                         .withRedirects(Redirect.INHERIT, Redirect.PIPE, Redirect.DISCARD);
-        var result = stty.start().finish();
-        return result.ok() ? result.output() : "";
+        var result = process.start().finish();
+        return result.isSuccess() ? result.output() : "";
     }
 
     /** What is typed, up to Ctrl-]. */
-    private static final class Typed extends FilterInputStream {
-        private boolean ended;
+    private static final class DetachableInput extends FilterInputStream {
+        private boolean detached;
 
-        Typed(InputStream keys) {
+        DetachableInput(InputStream keys) {
             super(keys);
         }
 
         /** Waits for one byte only: a key must not wait for the next one. */
         @Override
-        public int read(byte[] into, int at, int most) throws IOException {
-            int read = ended ? -1 : in.read(into, at, most);
-            for (int k = at; k < at + read; k++) {
-                if (into[k] == END) {
-                    ended = true;
-                    return k == at ? -1 : k - at;
+        public int read(byte[] buffer, int offset, int length) throws IOException {
+            int count = detached ? -1 : in.read(buffer, offset, length);
+            for (int i = offset; i < offset + count; i++) {
+                if (buffer[i] == DETACH_KEY) {
+                    detached = true;
+                    return i == offset ? -1 : i - offset;
                 }
             }
-            return read;
+            return count;
         }
     }
 }

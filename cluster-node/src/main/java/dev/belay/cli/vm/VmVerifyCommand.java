@@ -4,7 +4,7 @@ import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
-import dev.belay.cli.common.Target;
+import dev.belay.cli.common.ConnectionOptions;
 import java.io.IOException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -27,17 +27,17 @@ final class VmVerifyCommand extends VmSubcommand {
             description = "Only report differences. The next resync or live migration repairs them")
     private boolean noRepair;
 
-    private boolean stillDiffers;
+    private boolean hasUnrepairedDifferences;
 
     @Override
     public Integer call() {
-        int code = run(this::verify);
-        return stillDiffers ? Target.FAILED : code;
+        int exitCode = run(this::verify);
+        return hasUnrepairedDifferences ? ConnectionOptions.EXIT_FAILURE : exitCode;
     }
 
     private void verify(Session session) throws IOException, InterruptedException {
-        var done =
-                session.follow(
+        var completion =
+                session.followProgress(
                                 "POST",
                                 ApiPaths.vm(name) + "/verify?repair=" + !noRepair,
                                 name,
@@ -47,21 +47,21 @@ final class VmVerifyCommand extends VmSubcommand {
                                 new CliException(
                                         "Lost the connection to the server that was verifying the disks.",
                                         "Try again."));
-        var result = ApiClient.MAPPER.readTree(done.text());
-        var disks = result.path("differingBytes");
+        var result = ApiClient.MAPPER.readTree(completion.toJson());
+        var differingBytesByDisk = result.path("differingBytes");
         boolean repaired = result.path("repaired").asBoolean();
-        stillDiffers = !repaired && disks.valueStream().anyMatch(bytes -> bytes.asLong() > 0);
+        hasUnrepairedDifferences = !repaired && differingBytesByDisk.valueStream().anyMatch(bytes -> bytes.asLong() > 0);
         if (session.json()) {
-            session.println(done.text());
+            session.println(completion.toJson());
             return;
         }
-        for (var disk : disks.properties()) {
+        for (var disk : differingBytesByDisk.properties()) {
             long bytes = disk.getValue().asLong();
             session.println(
                     "Disk '%s': the copies on %s and %s %s."
                             .formatted(
                                     disk.getKey(),
-                                    done.server(),
+                                    completion.server(),
                                     result.path("peer").asText(),
                                     bytes == 0
                                             ? "are identical"
@@ -70,12 +70,12 @@ final class VmVerifyCommand extends VmSubcommand {
         if (repaired) {
             session.println(
                     "Repaired from the copy on %s. Check both servers' drives and memory."
-                            .formatted(done.server()));
-        } else if (stillDiffers) {
+                            .formatted(completion.server()));
+        } else if (hasUnrepairedDifferences) {
             session.println(
                     noRepair
                             ? "Nothing was changed. To repair from the copy on %s, run: belay vm verify %s"
-                                    .formatted(done.server(), name)
+                                    .formatted(completion.server(), name)
                             : "The resync has not completed. See: belay vm show " + name);
         }
     }

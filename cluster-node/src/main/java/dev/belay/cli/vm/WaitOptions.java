@@ -1,6 +1,6 @@
 package dev.belay.cli.vm;
 
-import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.WaitLimit;
@@ -11,9 +11,9 @@ import picocli.CommandLine.Option;
 
 /** Whether to wait until a VM reaches the requested state, and how long. */
 final class WaitOptions {
-    static final Set<String> STOPPED = Set.of("Stopped");
+    static final Set<String> STOPPED_STATES = Set.of("Stopped");
 
-    private static final int USUAL = 120;
+    private static final int DEFAULT_TIMEOUT_SECONDS = 120;
 
     @Option(names = "--wait", description = "Wait for completion and print progress to stderr")
     boolean wait;
@@ -21,40 +21,40 @@ final class WaitOptions {
     @Option(
             names = "--timeout",
             paramLabel = "<seconds>",
-            converter = Durations.Seconds.class,
+            converter = Durations.SecondsConverter.class,
             description =
                     "Maximum time to wait. Default: "
-                            + USUAL
+                            + DEFAULT_TIMEOUT_SECONDS
                             + ", extended to cover copying disks or memory, and the guest's shutdown timeout")
-    @Nullable Integer seconds;
+    @Nullable Integer timeoutSeconds;
 
-    private int defaultSeconds = USUAL;
+    private int defaultSeconds = DEFAULT_TIMEOUT_SECONDS;
 
     /**
      * Waits until the VM is stopped. If the user set no limit, that is as long as the guest may
      * take, and a while for it to be killed.
      */
-    Answer untilStopped(Session session, String name, Answer answer) throws InterruptedException {
-        return afterShutdown(STOPPED, session, name, answer);
+    Response awaitStopped(Session session, String name, Response initialResponse) throws InterruptedException {
+        return awaitStateAfterShutdown(STOPPED_STATES, session, name, initialResponse);
     }
 
-    Answer afterShutdown(Set<String> states, Session session, String name, Answer answer)
+    Response awaitStateAfterShutdown(Set<String> states, Session session, String name, Response initialResponse)
             throws InterruptedException {
-        defaultSeconds = Math.max(USUAL, answer.body().path("shutdownSeconds").asInt() + 30);
-        return until(states, session, name, answer);
+        defaultSeconds = Math.max(DEFAULT_TIMEOUT_SECONDS, initialResponse.body().path("shutdownSeconds").asInt() + 30);
+        return awaitState(states, session, name, initialResponse);
     }
 
-    Answer until(Set<String> states, Session session, String name, Answer answer)
+    Response awaitState(Set<String> states, Session session, String name, Response initialResponse)
             throws InterruptedException {
-        return until(states, _ -> true, session, name, answer);
+        return awaitState(states, _ -> true, session, name, initialResponse);
     }
 
-    Answer until(
-            Set<String> states, Predicate<Answer> also, Session session, String name, Answer answer)
+    Response awaitState(
+            Set<String> states, Predicate<Response> condition, Session session, String name, Response initialResponse)
             throws InterruptedException {
         return wait
-                ? new VmProgress(session, name, new WaitLimit(seconds, defaultSeconds))
-                        .until(states, also)
-                : answer;
+                ? new VmProgress(session, name, new WaitLimit(timeoutSeconds, defaultSeconds))
+                        .awaitState(states, condition)
+                : initialResponse;
     }
 }

@@ -1,15 +1,15 @@
 package dev.belay.feature.access;
 
-import dev.belay.http.Admitted;
-import dev.belay.http.Answers;
+import dev.belay.http.Reauthentication;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.HttpApi;
 import dev.belay.http.Problem;
-import dev.belay.http.RequestRate;
+import dev.belay.http.RequestRateLimiter;
 import dev.belay.http.RouteTable;
 import dev.belay.http.RouteTable.Operation;
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.util.Optional;
@@ -28,15 +28,15 @@ import org.slf4j.LoggerFactory;
 public final class AccessControl extends AllDirectives implements HttpApi.Guard {
     private static final Logger LOG = LoggerFactory.getLogger(AccessControl.class);
 
-    private final Authenticator callers;
-    private final CrossSiteCheck foreign;
-    private final RequestRate rate;
+    private final Authenticator authenticator;
+    private final CrossSiteCheck crossSiteCheck;
+    private final RequestRateLimiter rateLimiter;
 
     public AccessControl(ApiContext api, AccountStore accounts) {
         var endpoint = api.endpoint();
-        callers = new Authenticator(endpoint.gate(), accounts, Clock.systemUTC());
-        foreign = new CrossSiteCheck(endpoint, api.reader().nodes(), Path.of("/"));
-        rate = new RequestRate(api.limits().rate(), System::nanoTime);
+        authenticator = new Authenticator(endpoint.sharedToken(), accounts, Clock.systemUTC());
+        crossSiteCheck = new CrossSiteCheck(endpoint, api.reader().nodes(), Path.of("/"));
+        rateLimiter = new RequestRateLimiter(api.limits().rate(), System::nanoTime);
     }
 
     @Override
@@ -44,88 +44,88 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
             HttpRequest request,
             Optional<Operation> operation,
             Function<HttpRequest, Route> handler) {
-        if (operation.filter(Operation::isForAnybody).isPresent()) {
+        if (operation.filter(Operation::isPublic).isPresent()) {
             // Only the health is answered by any name.
             return request.method().equals(HttpMethods.GET)
-                    ? handler.apply(Admitted.as(request, () -> knows(request)))
-                    : foreign(request)
-                            .map(problem -> problem(request, problem))
+                    ? handler.apply(Reauthentication.attachCheck(request, () -> isTrusted(request)))
+                    : crossSiteRefusal(request)
+                            .map(problem -> completeWithProblem(request, problem))
                             .orElseGet(() -> handler.apply(request));
         }
-        return callers.of(request)
-                .map(caller -> known(request, caller, operation, handler))
+        return authenticator.authenticate(request)
+                .map(caller -> authorize(request, caller, operation, handler))
                 .orElseGet(() ->
-                        problem(
+                        completeWithProblem(
                                 request,
-                                callers.refusal(request),
+                                authenticator.refusal(request),
                                 RawHeader.create("WWW-Authenticate", "Bearer")));
     }
 
-    private Route known(
+    private Route authorize(
             HttpRequest request,
             Caller caller,
             Optional<Operation> operation,
             Function<HttpRequest, Route> handler) {
-        return foreign(request)
-                .or(() -> operation.flatMap(asked -> refusal(request, caller, asked)))
-                .map(problem -> problem(request, problem))
+        return crossSiteRefusal(request)
+                .or(() -> operation.flatMap(requestedOperation -> permissionRefusal(request, caller, requestedOperation)))
+                .map(problem -> completeWithProblem(request, problem))
                 .orElseGet(() ->
                         operation.isPresent() || caller.isRoot()
-                                ? paced(request, () -> handler.apply(signed(caller, request)))
+                                ? withRateLimit(request, () -> handler.apply(attachCaller(caller, request)))
                                 : handler.apply(request));
     }
 
-    private HttpRequest signed(Caller caller, HttpRequest request) {
+    private HttpRequest attachCaller(Caller caller, HttpRequest request) {
         if (!request.method().equals(HttpMethods.GET)) {
             LOG.info(
                     "{} from {}{}: {} {}",
                     caller.name(),
-                    caller.from().isEmpty() ? "localhost" : caller.from(),
-                    caller.with().isEmpty() ? "" : " via " + Fields.shown(caller.with()),
+                    caller.address().isEmpty() ? "localhost" : caller.address(),
+                    caller.authMethod().isEmpty() ? "" : " via " + FieldReader.toDisplayText(caller.authMethod()),
                     request.method().value(),
-                    Fields.shown(request.getUri().getPathString()));
+                    FieldReader.toDisplayText(request.getUri().getPathString()));
         }
         // A login may end while somebody still listens.
-        return Admitted.as(
-                caller.signed(request),
+        return Reauthentication.attachCheck(
+                caller.attachTo(request),
                 () ->
-                        callers.of(request)
-                                .filter(now -> now.name().equals(caller.name()))
+                        authenticator.authenticate(request)
+                                .filter(currentCaller -> currentCaller.name().equals(caller.name()))
                                 .isPresent());
     }
 
     /** Whether this node answers whoever sent the request more than a stranger. */
-    private boolean knows(HttpRequest request) {
-        return callers.of(request).isPresent() && foreign(request).isEmpty();
+    private boolean isTrusted(HttpRequest request) {
+        return authenticator.authenticate(request).isPresent() && crossSiteRefusal(request).isEmpty();
     }
 
     /** Tells why somebody may not do that; empty: they may. */
-    private static Optional<Problem> refusal(
+    private static Optional<Problem> permissionRefusal(
             HttpRequest request, Caller caller, Operation operation) {
         if (caller.isRoot()) {
             return Optional.empty();
         }
-        var needed = operation.role().orElseThrow();
-        var may = caller.may();
-        if (!may.role().includes(needed)) {
-            if (caller.isLooking()) {
-                return Optional.of(Authenticator.notYet());
+        var requiredRole = operation.role().orElseThrow();
+        var permissions = caller.permissions();
+        if (!permissions.role().includes(requiredRole)) {
+            if (caller.isAnonymousViewer()) {
+                return Optional.of(Authenticator.accountsNotLoaded());
             }
             return Optional.of(
                     Caller.forbidden(
                             "This operation requires the role %s, but %s has the role %s"
-                                    .formatted(needed.word(), caller.name(), may.inWords())));
+                                    .formatted(requiredRole.label(), caller.name(), permissions.describe())));
         }
-        if (operation.isOfOneVm()) {
-            return Optional.of(RouteTable.name(request))
-                    .filter(vm -> !may.isFor(vm))
-                    .map(caller::isNotFor);
+        if (operation.isVmScoped()) {
+            return Optional.of(RouteTable.nameParameter(request))
+                    .filter(vm -> !permissions.appliesTo(vm))
+                    .map(caller::accessDenied);
         }
-        return operation.isOfWholeCluster() && !may.isForAllVms()
+        return operation.isClusterWideChange() && !permissions.isForAllVms()
                 ? Optional.of(
                         Caller.forbidden(
                                 "This operation affects all VMs, but %s has the role %s"
-                                        .formatted(caller.name(), may.inWords())))
+                                        .formatted(caller.name(), permissions.describe())))
                 : Optional.empty();
     }
 
@@ -133,18 +133,18 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
      * Limits how many questions are answered. Orders always pass: nobody's loop keeps an operator
      * from giving one.
      */
-    private Route paced(HttpRequest request, Supplier<Route> routes) {
-        return !request.method().equals(HttpMethods.GET) || rate.admitsOneMore()
+    private Route withRateLimit(HttpRequest request, Supplier<Route> routes) {
+        return !request.method().equals(HttpMethods.GET) || rateLimiter.tryAcquire()
                 ? routes.get()
-                : problem(request, rate.refusal(), RawHeader.create("Retry-After", "1"));
+                : completeWithProblem(request, rateLimiter.tooManyRequests(), RawHeader.create("Retry-After", "1"));
     }
 
-    private Route problem(HttpRequest request, Problem problem, HttpHeader... headers) {
-        return complete(Answers.problem(problem, request.getUri().getPathString(), headers));
+    private Route completeWithProblem(HttpRequest request, Problem problem, HttpHeader... headers) {
+        return complete(Responses.problem(problem, request.getUri().getPathString(), headers));
     }
 
     /** Tells why a page of another site may have sent the request; empty: none did. */
-    private Optional<Problem> foreign(HttpRequest request) {
-        return callers.isNoPage(request) ? Optional.empty() : foreign.refusal(request);
+    private Optional<Problem> crossSiteRefusal(HttpRequest request) {
+        return authenticator.hasValidAuthorizationHeader(request) ? Optional.empty() : crossSiteCheck.refusal(request);
     }
 }

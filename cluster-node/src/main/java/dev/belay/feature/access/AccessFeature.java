@@ -13,10 +13,10 @@ public final class AccessFeature {
     private AccessFeature() {}
 
     public static Feature of(NodeContext node, AccountCache accounts) {
-        node.notices().add(() -> node.model().expiringTokens(Instant.now()));
+        node.statusSources().addConcernSource(() -> node.model().expiringTokens(Instant.now()));
         return new Feature(
                 api -> resources(api, accounts),
-                new PeriodicTask("known-accounts", "record that accounts exist", accounts::look),
+                new PeriodicTask("known-accounts", "record that accounts exist", accounts::refresh),
                 new PeriodicTask(
                         "revoked-sessions", "store logouts", accounts.tokenSessions()::sync));
     }

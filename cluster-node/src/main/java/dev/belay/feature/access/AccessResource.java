@@ -1,25 +1,26 @@
 package dev.belay.feature.access;
 
+import dev.belay.model.WireName;
 import dev.belay.decision.access.AccessInput;
-import dev.belay.decision.access.AccessLife;
+import dev.belay.decision.access.AccessStateMachine;
 import dev.belay.decision.access.Accounts;
-import dev.belay.decision.access.Allowance;
+import dev.belay.decision.access.Permissions;
 import dev.belay.decision.access.Role;
 import dev.belay.entity.Reply;
 import dev.belay.feature.vm.VmResource;
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Carrier;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.input.Choice;
-import dev.belay.input.Fields;
+import dev.belay.input.EnumChoice;
+import dev.belay.input.FieldReader;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -31,10 +32,10 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /users} and {@code /tokens}: whom the cluster lets in, and as what. */
 public record AccessResource(ApiContext api, AccountStore store) implements Resource {
-    private static final String NAME_FORM =
+    private static final String NAME_FORMAT =
             "1 to 40 characters (a-z, 0-9, '.' or '-'), starting with a letter";
-    private static final String VMS_FORM = "a VM name or a wildcard pattern like 'web*'";
-    private static final int MOST = 40;
+    private static final String VM_PATTERN_FORMAT = "a VM name or a wildcard pattern like 'web*'";
+    private static final int MAX_NAME_LENGTH = 40;
 
     /**
      * A person as the API shows them.
@@ -50,12 +51,12 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
         private static UserView of(Accounts.User user, Instant now) {
             return new UserView(
                     user.name(),
-                    user.may().role(),
-                    user.may().vms(),
-                    user.invitation().map(Accounts.Pass::end),
+                    user.permissions().role(),
+                    user.permissions().vms(),
+                    user.invitation().map(Accounts.Credential::expiresAt),
                     user.logins().stream()
-                            .filter(login -> login.end().isAfter(now))
-                            .map(login -> new LoginView(login.name(), login.end()))
+                            .filter(login -> login.expiresAt().isAfter(now))
+                            .map(login -> new LoginView(login.name(), login.expiresAt()))
                             .toList());
         }
     }
@@ -63,39 +64,39 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
     /**
      * @param from which machine or browser
      */
-    public record LoginView(String from, Instant end) {}
+    public record LoginView(String from, @WireName("end") Instant expiresAt) {}
 
     public record TokenView(
-            String name, Role role, List<String> vms, Instant end, boolean expired) {
+            String name, Role role, List<String> vms, @WireName("end") Instant expiresAt, boolean expired) {
         private static TokenView of(Accounts.Token token) {
             return new TokenView(
-                    token.pass().name(),
-                    token.may().role(),
-                    token.may().vms(),
-                    token.pass().end(),
-                    !token.pass().end().isAfter(Instant.now()));
+                    token.credential().name(),
+                    token.permissions().role(),
+                    token.permissions().vms(),
+                    token.credential().expiresAt(),
+                    !token.credential().expiresAt().isAfter(Instant.now()));
         }
     }
 
     /**
      * What a new user needs to log in for the first time.
      *
-     * @param word lets them choose a password, once. After a dot it has the fingerprint of the
+     * @param code lets them choose a password, once. After a dot it has the fingerprint of the
      *     certificate that the node has made itself, if it has
      * @param api where to do that
      */
     public record InvitationView(
-            String name, Role role, List<String> vms, String word, String api, Instant end) {}
+            String name, Role role, List<String> vms, @WireName("word") String code, String api, @WireName("end") Instant expiresAt) {}
 
     /**
      * @param token the word itself, which is shown only here
      */
-    public record NewToken(String name, Role role, List<String> vms, String token, Instant end) {}
+    public record NewToken(String name, Role role, List<String> vms, String token, @WireName("end") Instant expiresAt) {}
 
     @Override
     public void register(RouteTable routes) {
-        routes.on("listUsers", this::users);
-        routes.on("listTokens", this::tokens);
+        routes.on("listUsers", this::listUsers);
+        routes.on("listTokens", this::listTokens);
         routes.on("addUser", this::addUser);
         routes.on("issueToken", this::issueToken);
         routes.onNamed("resetPassword", this::resetPassword);
@@ -103,150 +104,150 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
         routes.onNamed("removeToken", this::removeToken);
     }
 
-    private HttpResponse users(HttpRequest request) {
-        Query.of(request);
+    private HttpResponse listUsers(HttpRequest request) {
+        QueryParameters.of(request);
         var now = Instant.now();
-        return api.show(
+        return api.respondWith(
                 store.accounts().users().stream().map(user -> UserView.of(user, now)).toList());
     }
 
-    private HttpResponse tokens(HttpRequest request) {
-        Query.of(request);
-        return api.show(store.accounts().tokens().stream().map(TokenView::of).toList());
+    private HttpResponse listTokens(HttpRequest request) {
+        QueryParameters.of(request);
+        return api.respondWith(store.accounts().tokens().stream().map(TokenView::of).toList());
     }
 
     private HttpResponse addUser(HttpRequest request) {
-        Query.of(request);
-        var word = Secrets.invitation();
-        var wish =
+        QueryParameters.of(request);
+        var invitationCode = Secrets.newInvitationCode();
+        var command =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
                         "name, role and vms",
                         fields ->
                                 new AccessInput.AddUser(
-                                        name(fields), may(fields), Secrets.ofInvitation(word)));
-        carry(Caller.of(request), "add user " + wish.name(), "/api/v1/users", wish);
-        return Answers.json(
+                                        parseName(fields), parsePermissions(fields), Secrets.hashInvitation(invitationCode)));
+        submit(Caller.of(request), "add user " + command.name(), "/api/v1/users", command);
+        return Responses.json(
                 201,
                 new InvitationView(
-                        wish.name(),
-                        wish.may().role(),
-                        wish.may().vms(),
-                        word + fingerprint(),
-                        ownApi(),
-                        Instant.now().plus(AccessLife.INVITATION_LASTS)));
+                        command.name(),
+                        command.permissions().role(),
+                        command.permissions().vms(),
+                        invitationCode + fingerprintSuffix(),
+                        apiUrl(),
+                        Instant.now().plus(AccessStateMachine.INVITATION_LIFETIME)));
     }
 
     private HttpResponse resetPassword(String name, HttpRequest request) {
-        Query.of(request);
-        var word = Secrets.invitation();
+        QueryParameters.of(request);
+        var invitationCode = Secrets.newInvitationCode();
         var accounts =
-                carry(
+                submit(
                         Caller.of(request),
-                        "reset the password of " + Fields.shown(name),
+                        "reset the password of " + FieldReader.toDisplayText(name),
                         "/api/v1/users",
-                        new AccessInput.ResetPassword(name, Secrets.ofInvitation(word)));
-        var may = accounts.user(name).orElseThrow().may();
-        return Answers.json(
+                        new AccessInput.ResetPassword(name, Secrets.hashInvitation(invitationCode)));
+        var permissions = accounts.user(name).orElseThrow().permissions();
+        return Responses.json(
                 200,
                 new InvitationView(
                         name,
-                        may.role(),
-                        may.vms(),
-                        word + fingerprint(),
-                        ownApi(),
-                        Instant.now().plus(AccessLife.INVITATION_LASTS)));
+                        permissions.role(),
+                        permissions.vms(),
+                        invitationCode + fingerprintSuffix(),
+                        apiUrl(),
+                        Instant.now().plus(AccessStateMachine.INVITATION_LIFETIME)));
     }
 
     private HttpResponse issueToken(HttpRequest request) {
-        Query.of(request);
-        var word = Secrets.token();
-        var wish =
+        QueryParameters.of(request);
+        var token = Secrets.newToken();
+        var command =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
                         "name, role, vms and forSeconds",
                         fields ->
                                 new AccessInput.IssueToken(
-                                        name(fields),
-                                        may(fields),
+                                        parseName(fields),
+                                        parsePermissions(fields),
                                         Duration.ofSeconds(
                                                 fields.number(
                                                         "forSeconds",
                                                         60,
-                                                        (int) AccessLife.LONGEST_TOKEN.toSeconds(),
+                                                        (int) AccessStateMachine.MAX_TOKEN_LIFETIME.toSeconds(),
                                                         Optional.empty())),
-                                        Secrets.secret(word)));
-        carry(Caller.of(request), "create token " + wish.name(), "/api/v1/tokens", wish);
-        return Answers.json(
+                                        Secrets.secretHash(token)));
+        submit(Caller.of(request), "create token " + command.name(), "/api/v1/tokens", command);
+        return Responses.json(
                 201,
                 new NewToken(
-                        wish.name(),
-                        wish.may().role(),
-                        wish.may().vms(),
-                        word,
-                        Instant.now().plus(wish.length())));
+                        command.name(),
+                        command.permissions().role(),
+                        command.permissions().vms(),
+                        token,
+                        Instant.now().plus(command.lifetime())));
     }
 
     private HttpResponse removeUser(String name, HttpRequest request) {
-        Query.of(request);
-        carry(
+        QueryParameters.of(request);
+        submit(
                 Caller.of(request),
-                "remove user " + Fields.shown(name),
+                "remove user " + FieldReader.toDisplayText(name),
                 "/api/v1/users",
                 new AccessInput.RemoveUser(name));
-        return Answers.json(200, Map.of("removed", name));
+        return Responses.json(200, Map.of("removed", name));
     }
 
     private HttpResponse removeToken(String name, HttpRequest request) {
-        Query.of(request);
-        carry(
+        QueryParameters.of(request);
+        submit(
                 Caller.of(request),
-                "remove token " + Fields.shown(name),
+                "remove token " + FieldReader.toDisplayText(name),
                 "/api/v1/tokens",
                 new AccessInput.RemoveToken(name));
-        return Answers.json(200, Map.of("removed", name));
+        return Responses.json(200, Map.of("removed", name));
     }
 
-    private static String name(Fields fields) {
+    private static String parseName(FieldReader fields) {
         var name =
                 fields.text(
-                        "name", MOST, NAME_FORM, text -> AccessLife.NAME.matcher(text).matches());
-        return fields.required("name", name, NAME_FORM);
+                        "name", MAX_NAME_LENGTH, NAME_FORMAT, text -> AccessStateMachine.NAME_PATTERN.matcher(text).matches());
+        return fields.required("name", name, NAME_FORMAT);
     }
 
-    private static Allowance may(Fields fields) {
-        var role = fields.choice("role", Choice.ROLE);
-        fields.required("role", role.map(Role::word), Choice.ROLE.expected());
+    private static Permissions parsePermissions(FieldReader fields) {
+        var role = fields.choice("role", EnumChoice.ROLE);
+        fields.required("role", role.map(Role::label), EnumChoice.ROLE.describeOptions());
         var vms =
                 fields.list(
                         "vms",
-                        Allowance.MOST_NAMES,
+                        Permissions.MAX_GLOBS,
                         element -> {
-                            var names = element.node().asText();
-                            if (!Allowance.NAMES.matcher(names).matches()) {
-                                fields.fault(
+                            var glob = element.node().asText();
+                            if (!Permissions.GLOB_SYNTAX.matcher(glob).matches()) {
+                                fields.addError(
                                         element.field(),
                                         "expected %s, but got '%s'"
-                                                .formatted(VMS_FORM, Fields.shown(names)));
+                                                .formatted(VM_PATTERN_FORMAT, FieldReader.toDisplayText(glob)));
                                 return Optional.<String>empty();
                             }
-                            return Optional.of(names);
+                            return Optional.of(glob);
                         });
-        return new Allowance(role.orElse(Role.VIEWER), vms);
+        return new Permissions(role.orElse(Role.VIEWER), vms);
     }
 
-    private String fingerprint() {
+    private String fingerprintSuffix() {
         return api.endpoint()
-                .outer()
-                .map(outer -> "." + outer.certificate().fingerprint())
+                .remoteAccess()
+                .map(remoteAccess -> "." + remoteAccess.certificate().fingerprint())
                 .orElse("");
     }
 
-    private String ownApi() {
-        return api.endpoint().outsideUrl().orElseGet(this::configuredApi);
+    private String apiUrl() {
+        return api.endpoint().remoteUrl().orElseGet(this::configuredApiUrl);
     }
 
-    private String configuredApi() {
+    private String configuredApiUrl() {
         return api.reader().nodes().stream()
                 .filter(node -> node.name().equals(api.reader().readiness().node()))
                 .map(node ->
@@ -261,32 +262,32 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                 .orElse("");
     }
 
-    private Accounts carry(Caller caller, String what, String look, AccessInput wish) {
-        if (caller.equals(Caller.ANYBODY.at(caller.from()))) {
+    private Accounts submit(Caller caller, String description, String statusPath, AccessInput command) {
+        if (caller.equals(Caller.ANONYMOUS.withAddress(caller.address()))) {
             throw new ProblemException(
                     Caller.forbidden(
                             "Creating the first account requires root on a server, or the token from belay.http.token-file"));
         }
-        return api.carrier()
-                .carry(
-                        new Carrier.Wish(
-                                what,
-                                look,
+        return api.replyAwaiter()
+                .await(
+                        new ReplyAwaiter.RequestInfo(
+                                description,
+                                statusPath,
                                 "Retrying is safe: duplicates are rejected, and nothing is removed twice",
                                 true),
-                        store.request(wish, caller.asks(wish)),
-                        AccessResource::refused);
+                        store.request(command, caller.auditEvent(command)),
+                        AccessResource::toProblem);
     }
 
-    static Problem refused(Reply.Refused<Accounts> refused) {
+    static Problem toProblem(Reply.Refused<Accounts> refusal) {
         return new Problem(
-                switch (refused.reason()) {
+                switch (refusal.reason()) {
                     case NOT_FOUND -> Code.ACCOUNT_NOT_FOUND;
                     case EXISTS, CONFLICT -> Code.CONFLICT;
                     case UNSUPPORTED -> Code.UNSUPPORTED;
                 },
-                Carrier.sentence(refused.message()) + VmResource.UNCHANGED,
-                switch (refused.reason()) {
+                ReplyAwaiter.asSentence(refusal.message()) + VmResource.NOTHING_CHANGED,
+                switch (refusal.reason()) {
                     case NOT_FOUND, EXISTS ->
                             "List users and tokens: belay user list, belay token list.";
                     case CONFLICT, UNSUPPORTED -> "Fix the problem and try again.";

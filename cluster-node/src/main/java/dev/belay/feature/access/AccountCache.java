@@ -6,7 +6,7 @@ import dev.belay.cluster.ClusterVersion;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
-import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RequestAudited;
 import dev.belay.entity.Reply;
 import dev.belay.feature.NodeContext;
 import java.io.IOException;
@@ -27,30 +27,30 @@ import java.util.function.Consumer;
  */
 public final class AccountCache implements AccountStore {
     /** There are accounts, but nobody is known yet. */
-    private static final Accounts UNREAD = new Accounts(1, List.of(), List.of());
+    private static final Accounts NOT_LOADED = new Accounts(1, List.of(), List.of());
 
-    private static final Duration CATCH_UP = Duration.ofSeconds(2);
+    private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(2);
 
     private final NodeContext node;
-    private final Runnable begin;
-    private final Path file;
-    private final Consumer<Boolean> told;
+    private final Runnable startAccountsEntity;
+    private final Path markerFile;
+    private final Consumer<Boolean> hasAccountsListener;
     private final TokenSessions tokenSessions;
-    private volatile boolean used;
+    private volatile boolean hasAccounts;
 
-    private volatile boolean ready;
+    private volatile boolean accountsEntityStarted;
 
     /**
-     * @param begin lets this node decide about accounts; runs once, when all nodes understand them
-     * @param told hears again and again whether there are any
+     * @param startAccountsEntity lets this node decide about accounts; runs once, when all nodes understand them
+     * @param hasAccountsListener hears again and again whether there are any
      */
-    public AccountCache(NodeContext node, Runnable begin, Consumer<Boolean> told) {
+    public AccountCache(NodeContext node, Runnable startAccountsEntity, Consumer<Boolean> hasAccountsListener) {
         this.node = node;
-        this.begin = begin;
+        this.startAccountsEntity = startAccountsEntity;
 
-        this.file = node.settings().dataDir().resolve("has-accounts");
-        this.told = told;
-        this.used = Files.exists(file);
+        this.markerFile = node.settings().dataDir().resolve("has-accounts");
+        this.hasAccountsListener = hasAccountsListener;
+        this.hasAccounts = Files.exists(markerFile);
         this.tokenSessions =
                 new TokenSessions(
                         node.reader(),
@@ -66,57 +66,57 @@ public final class AccountCache implements AccountStore {
 
     @Override
     public Accounts accounts() {
-        var read = node.reader().state(Singletons.ACCOUNTS);
-        return used && !read.areUsed() ? UNREAD : read;
+        var accounts = node.reader().state(Singletons.ACCOUNTS);
+        return hasAccounts && !accounts.requiresAuthentication() ? NOT_LOADED : accounts;
     }
 
     /** Whether the cluster's version has accounts at all. */
-    private boolean canBe() {
+    private boolean clusterSupportsAccounts() {
         return node.reader().version() > ClusterVersion.FIRST;
     }
 
     @Override
-    public boolean knowsAccounts() {
-        return node.isCaughtUp().getAsBoolean() || !canBe();
+    public boolean isLoaded() {
+        return node.isCaughtUp().getAsBoolean() || !clusterSupportsAccounts();
     }
 
     @Override
-    public CompletionStage<Reply<Accounts>> request(AccessInput request, Asked by) {
-        if (!ready) {
+    public CompletionStage<Reply<Accounts>> request(AccessInput request, RequestAudited audit) {
+        if (!accountsEntityStarted) {
             return CompletableFuture.completedFuture(
                     Reply.conflict(
                             node.reader()
                                     .versionRefusal(ClusterVersion.FIRST + 1)
                                     .orElse("This node has just started. Try again in a moment")));
         }
-        var reply = node.entities().request(Singletons.ACCOUNTS, request, Optional.of(by));
-        return Handlers.start(() -> onceKnown(Handlers.await(reply)));
+        var reply = node.entities().request(Singletons.ACCOUNTS, request, Optional.of(audit));
+        return Handlers.start(() -> awaitVisible(Handlers.await(reply)));
     }
 
     /**
      * Waits until this node has read the change. Otherwise somebody who has just logged in would be
      * a stranger with the next request. A node that was cut off meanwhile gives up.
      */
-    private Reply<Accounts> onceKnown(Reply<Accounts> reply) {
+    private Reply<Accounts> awaitVisible(Reply<Accounts> reply) {
         if (reply instanceof Reply.Done<Accounts>(var stored)) {
-            Handlers.until(CATCH_UP, () -> accounts().changes() >= stored.changes());
+            Handlers.pollUntil(CATCH_UP_TIMEOUT, () -> accounts().version() >= stored.version());
         }
         return reply;
     }
 
-    void look() {
-        if (!ready && canBe()) {
-            begin.run();
-            ready = true;
+    void refresh() {
+        if (!accountsEntityStarted && clusterSupportsAccounts()) {
+            startAccountsEntity.run();
+            accountsEntityStarted = true;
         }
-        if (!used && node.reader().state(Singletons.ACCOUNTS).areUsed()) {
+        if (!hasAccounts && node.reader().state(Singletons.ACCOUNTS).requiresAuthentication()) {
             try {
-                Files.writeString(file, "");
+                Files.writeString(markerFile, "");
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
-            used = true;
+            hasAccounts = true;
         }
-        told.accept(accounts().areUsed());
+        hasAccountsListener.accept(accounts().requiresAuthentication());
     }
 }

@@ -2,7 +2,7 @@ package dev.belay.feature.access;
 
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
-import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RequestAudited;
 import dev.belay.entity.Reply;
 import java.util.concurrent.CompletionStage;
 
@@ -15,8 +15,8 @@ public interface AccountStore {
     /**
      * Whether this node has read the accounts. Until then it may take a cluster for an open one.
      */
-    boolean knowsAccounts();
+    boolean isLoaded();
 
     /** Changes the accounts. Once the change is confirmed, {@link #accounts} has it. */
-    CompletionStage<Reply<Accounts>> request(AccessInput request, Asked by);
+    CompletionStage<Reply<Accounts>> request(AccessInput request, RequestAudited audit);
 }

@@ -2,7 +2,7 @@ package dev.belay.feature.access;
 
 import dev.belay.admin.NodeInfo;
 import dev.belay.http.Endpoint;
-import dev.belay.input.Addresses;
+import dev.belay.input.NicAddresses;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,25 +20,25 @@ import java.util.stream.Stream;
  * them. A name server is not asked: whoever owns a name may let it lead to any address.
  */
 final class AllowedHosts {
-    private static final String HERE = "localhost";
+    private static final String LOCALHOST = "localhost";
 
     private final Set<String> names = new HashSet<>();
 
     /**
-     * @param root of the file system
+     * @param fileSystemRoot of the file system
      */
-    AllowedHosts(Endpoint endpoint, Collection<NodeInfo> nodes, Path root) {
+    AllowedHosts(Endpoint endpoint, Collection<NodeInfo> nodes, Path fileSystemRoot) {
         Stream.concat(
                         Stream.of(endpoint.address()),
                         nodes.stream()
                                 .flatMap(node ->
                                         Stream.of(node.name().value(), node.address(), node.api())))
-                .map(AllowedHosts::host)
+                .map(AllowedHosts::hostOf)
                 .forEach(names::add);
-        lines(root.resolve("proc/sys/kernel/hostname")).map(AllowedHosts::host).forEach(names::add);
-        names.removeIf(name -> name.isEmpty() || name.equals(HERE) || name.startsWith("127."));
-        alsoCalled(root.resolve("etc/hosts"));
-        withDomains(root.resolve("etc/resolv.conf"));
+        readLines(fileSystemRoot.resolve("proc/sys/kernel/hostname")).map(AllowedHosts::hostOf).forEach(names::add);
+        names.removeIf(name -> name.isEmpty() || name.equals(LOCALHOST) || name.startsWith("127."));
+        addAliases(fileSystemRoot.resolve("etc/hosts"));
+        addQualifiedNames(fileSystemRoot.resolve("etc/resolv.conf"));
     }
 
     /**
@@ -46,52 +46,52 @@ final class AllowedHosts {
      *
      * @param host a name or an address, with or without a port
      */
-    boolean has(String host) {
-        var name = host(host);
+    boolean isAllowed(String host) {
+        var name = hostOf(host);
         // No site has an address as its name, nor one without a dot, nor one below localhost.
         return name.startsWith("[")
-                || Addresses.isIp(name)
+                || NicAddresses.isIpAddress(name)
                 || !name.contains(".")
-                || name.endsWith("." + HERE)
+                || name.endsWith("." + LOCALHOST)
                 || names.contains(name);
     }
 
     /** The other names in a line that has a node's name or address. */
-    private void alsoCalled(Path hosts) {
-        var found = new ArrayList<String>();
-        words(hosts)
+    private void addAliases(Path hostsFile) {
+        var aliases = new ArrayList<String>();
+        readTokenizedLines(hostsFile)
                 .filter(line -> !Collections.disjoint(line, names))
                 .map(line -> line.subList(1, line.size()))
-                .forEach(found::addAll);
-        found.remove(HERE);
-        names.addAll(found);
+                .forEach(aliases::addAll);
+        aliases.remove(LOCALHOST);
+        names.addAll(aliases);
     }
 
     /** What a short name stands for in this machine's own domains. */
-    private void withDomains(Path resolver) {
+    private void addQualifiedNames(Path resolvConf) {
         var domains =
-                words(resolver)
+                readTokenizedLines(resolvConf)
                         .filter(line -> Set.of("search", "domain").contains(line.getFirst()))
                         .flatMap(line -> line.stream().skip(1))
-                        .map(AllowedHosts::host)
+                        .map(AllowedHosts::hostOf)
                         .filter(domain -> !domain.isEmpty())
                         .toList();
-        var full =
+        var qualifiedNames =
                 names.stream()
                         .filter(name -> !name.contains(".") && !name.contains(":"))
                         .flatMap(name -> domains.stream().map(domain -> name + "." + domain))
                         .toList();
-        names.addAll(full);
+        names.addAll(qualifiedNames);
     }
 
-    private static Stream<List<String>> words(Path file) {
-        return lines(file)
+    private static Stream<List<String>> readTokenizedLines(Path file) {
+        return readLines(file)
                 .map(line -> line.replaceFirst("[#;].*", "").strip().toLowerCase(Locale.ROOT))
                 .filter(line -> !line.isEmpty())
                 .map(line -> List.of(line.split("\\s+")));
     }
 
-    private static Stream<String> lines(Path file) {
+    private static Stream<String> readLines(Path file) {
         try {
             return Files.readAllLines(file).stream();
         } catch (IOException e) {
@@ -100,7 +100,7 @@ final class AllowedHosts {
     }
 
     /** The name or address in a URL, or in what stands there without a path. */
-    private static String host(String url) {
+    private static String hostOf(String url) {
         return authority(url)
                 .strip()
                 .replaceFirst(":[0-9]*$", "")

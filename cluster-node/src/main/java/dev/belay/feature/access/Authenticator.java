@@ -3,8 +3,8 @@ package dev.belay.feature.access;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.TokenSession;
 import dev.belay.http.Caller;
-import dev.belay.http.Gate;
-import dev.belay.http.Peer;
+import dev.belay.http.SharedTokenAuth;
+import dev.belay.http.SocketPeer;
 import dev.belay.http.Problem;
 import java.net.InetAddress;
 import java.time.Clock;
@@ -25,98 +25,98 @@ import org.apache.pekko.http.javadsl.model.RemoteAddress;
  */
 final class Authenticator {
     /** A proxy tells by these that it speaks for others. So it may run as root. */
-    private static final List<String> FOR_OTHERS = List.of("Forwarded", "X-Forwarded-For", "Via");
+    private static final List<String> PROXY_HEADERS = List.of("Forwarded", "X-Forwarded-For", "Via");
 
-    private final Gate gate;
+    private final SharedTokenAuth sharedToken;
     private final Supplier<Accounts> accounts;
     private final TokenSessions sessions;
     private final Clock clock;
 
-    private final BooleanSupplier knows;
+    private final BooleanSupplier accountsLoaded;
 
-    Authenticator(Gate gate, AccountStore store, Clock clock) {
-        this.gate = gate;
+    Authenticator(SharedTokenAuth sharedToken, AccountStore store, Clock clock) {
+        this.sharedToken = sharedToken;
         this.accounts = store::accounts;
-        this.knows = store::knowsAccounts;
+        this.accountsLoaded = store::isLoaded;
         this.sessions = store.tokenSessions();
         this.clock = clock;
     }
 
     /** Empty: nobody whom this node knows. */
-    Optional<Caller> of(HttpRequest request) {
-        return known(request).map(caller -> caller.at(from(request)));
+    Optional<Caller> authenticate(HttpRequest request) {
+        return identify(request).map(caller -> caller.withAddress(remoteHost(request)));
     }
 
-    static String from(HttpRequest request) {
-        return address(request).map(InetAddress::getHostAddress).orElse("");
+    static String remoteHost(HttpRequest request) {
+        return remoteAddress(request).map(InetAddress::getHostAddress).orElse("");
     }
 
-    private Optional<Caller> known(HttpRequest request) {
+    private Optional<Caller> identify(HttpRequest request) {
         var authorization = authorization(request);
-        var cookie = SessionResource.of(request);
-        if (gate.isToken(authorization)) {
-            return Optional.of(Caller.WITH_TOKEN);
+        var cookie = SessionResource.sessionCookie(request);
+        if (sharedToken.matches(authorization)) {
+            return Optional.of(Caller.SHARED_TOKEN);
         }
         var session = tokenSession(request).filter(sessions::isActive);
         if (session.isPresent()) {
-            return Optional.of(Caller.WITH_TOKEN.until(session.get().end()));
+            return Optional.of(Caller.SHARED_TOKEN.withExpiry(session.get().expiresAt()));
         }
-        var known = accounts.get();
-        return Stream.concat(Gate.word(authorization).stream(), cookie.stream())
-                .flatMap(word -> bearer(known, word).stream())
+        var currentAccounts = accounts.get();
+        return Stream.concat(SharedTokenAuth.bearerToken(authorization).stream(), cookie.stream())
+                .flatMap(token -> authenticateToken(currentAccounts, token).stream())
                 .findFirst()
-                .or(() -> withoutWord(request, known));
+                .or(() -> identifyWithoutToken(request, currentAccounts));
     }
 
     /** Returns the shared token's session in the request's cookie, even if it has ended. */
     Optional<TokenSession> tokenSession(HttpRequest request) {
-        return SessionResource.of(request).flatMap(gate::session);
+        return SessionResource.sessionCookie(request).flatMap(sharedToken::verifySession);
     }
 
-    private Optional<Caller> bearer(Accounts known, String word) {
-        return known.areUsed()
-                ? known.bearer(Secrets.secret(word), clock.instant()).map(Caller::of)
+    private Optional<Caller> authenticateToken(Accounts currentAccounts, String token) {
+        return currentAccounts.requiresAuthentication()
+                ? currentAccounts.authenticate(Secrets.secretHash(token), clock.instant()).map(Caller::of)
                 : Optional.empty();
     }
 
-    private Optional<Caller> withoutWord(HttpRequest request, Accounts known) {
+    private Optional<Caller> identifyWithoutToken(HttpRequest request, Accounts currentAccounts) {
         if (isRoot(request)) {
             return Optional.of(Caller.ROOT);
         }
-        boolean isHere = address(request).filter(InetAddress::isLoopbackAddress).isPresent();
-        return !known.areUsed() && (isHere || gate.isOpen())
-                ? Optional.of(knows.getAsBoolean() ? Caller.ANYBODY : Caller.LOOKING)
+        boolean isLocal = remoteAddress(request).filter(InetAddress::isLoopbackAddress).isPresent();
+        return !currentAccounts.requiresAuthentication() && (isLocal || sharedToken.isDisabled())
+                ? Optional.of(accountsLoaded.getAsBoolean() ? Caller.ANONYMOUS : Caller.ANONYMOUS_VIEWER)
                 : Optional.empty();
     }
 
     private static boolean isRoot(HttpRequest request) {
-        return FOR_OTHERS.stream().noneMatch(name -> request.getHeader(name).isPresent())
-                && request.getAttribute(Peer.KEY).filter(Peer::isRoot).isPresent();
+        return PROXY_HEADERS.stream().noneMatch(name -> request.getHeader(name).isPresent())
+                && request.getAttribute(SocketPeer.KEY).filter(SocketPeer::isRoot).isPresent();
     }
 
     /**
      * Whether a request has a word in its header that lets somebody in. Then no page of another
      * site sent it: browsers add cookies by themselves, but never such a header.
      */
-    boolean isNoPage(HttpRequest request) {
+    boolean hasValidAuthorizationHeader(HttpRequest request) {
         var authorization = authorization(request);
-        return gate.isToken(authorization)
-                || Gate.word(authorization)
-                        .flatMap(word -> bearer(accounts.get(), word))
+        return sharedToken.matches(authorization)
+                || SharedTokenAuth.bearerToken(authorization)
+                        .flatMap(token -> authenticateToken(accounts.get(), token))
                         .isPresent();
     }
 
     /** What a stranger is told. */
     Problem refusal(HttpRequest request) {
-        boolean tried =
-                authorization(request).isPresent() || SessionResource.of(request).isPresent();
-        return tried && !knows.getAsBoolean() && tokenSession(request).isEmpty()
-                ? notYet()
-                : Gate.refusal(tried, accounts.get().areUsed());
+        boolean hasCredentials =
+                authorization(request).isPresent() || SessionResource.sessionCookie(request).isPresent();
+        return hasCredentials && !accountsLoaded.getAsBoolean() && tokenSession(request).isEmpty()
+                ? accountsNotLoaded()
+                : SharedTokenAuth.unauthorized(hasCredentials, accounts.get().requiresAuthentication());
     }
 
     /** What somebody is told whom this node may know in a moment. */
-    static Problem notYet() {
+    static Problem accountsNotLoaded() {
         return new Problem(
                 Problem.Code.NOT_READY,
                 "This node has just started and is still loading accounts. Nothing was changed.",
@@ -128,7 +128,7 @@ final class Authenticator {
     }
 
     /** The other end of the connection itself: a header about it can be written by anybody. */
-    static Optional<InetAddress> address(HttpRequest request) {
+    static Optional<InetAddress> remoteAddress(HttpRequest request) {
         return request.getAttribute(AttributeKeys.remoteAddress).flatMap(RemoteAddress::getAddress);
     }
 }

@@ -4,7 +4,7 @@ import dev.belay.admin.NodeInfo;
 import dev.belay.http.Endpoint;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import java.nio.file.Path;
 import java.util.Collection;
 import java.util.Locale;
@@ -26,22 +26,22 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  * second way is shut, as no certificate of this node has that name.
  */
 final class CrossSiteCheck {
-    private static final int LONGEST_SHOWN = 100;
+    private static final int MAX_DISPLAY_LENGTH = 100;
 
-    private final boolean isNamedByCertificate;
-    private final AllowedHosts names;
+    private final boolean usesTls;
+    private final AllowedHosts allowedHosts;
 
     /** Where people open pages of nodes, also through a proxy that names itself in no request. */
-    private final Set<String> sites;
+    private final Set<String> allowedOrigins;
 
     /**
      * @param nodes by whose names and addresses people may call this one, too
-     * @param root of the file system
+     * @param fileSystemRoot of the file system
      */
-    CrossSiteCheck(Endpoint endpoint, Collection<NodeInfo> nodes, Path root) {
-        isNamedByCertificate = endpoint.tls().isPresent();
-        names = new AllowedHosts(endpoint, nodes, root);
-        sites =
+    CrossSiteCheck(Endpoint endpoint, Collection<NodeInfo> nodes, Path fileSystemRoot) {
+        usesTls = endpoint.tls().isPresent();
+        allowedHosts = new AllowedHosts(endpoint, nodes, fileSystemRoot);
+        allowedOrigins =
                 nodes.stream()
                         .map(node -> AllowedHosts.authority(node.api()).toLowerCase(Locale.ROOT))
                         .collect(Collectors.toUnmodifiableSet());
@@ -51,39 +51,39 @@ final class CrossSiteCheck {
     Optional<Problem> refusal(HttpRequest request) {
         var host = request.getHeader("Host").map(HttpHeader::value).orElse("");
         // Every browser names a host, and an old program may not.
-        if (!isNamedByCertificate && !host.isEmpty() && !names.has(host)) {
-            return Optional.of(unknown(host));
+        if (!usesTls && !host.isEmpty() && !allowedHosts.isAllowed(host)) {
+            return Optional.of(unknownHostProblem(host));
         }
         // A browser lets any page open a WebSocket, and read it.
-        boolean asks =
+        boolean isPlainRead =
                 (request.method().equals(HttpMethods.GET)
                                 || request.method().equals(HttpMethods.HEAD))
                         && request.getAttribute(AttributeKeys.webSocketUpgrade).isEmpty();
         return request.getHeader("Origin")
                 .map(HttpHeader::value)
-                .filter(site -> !asks && !isOurs(site, host))
-                .map(CrossSiteCheck::sentBy);
+                .filter(origin -> !isPlainRead && !isAllowedOrigin(origin, host))
+                .map(CrossSiteCheck::crossOriginProblem);
     }
 
-    private boolean isOurs(String site, String host) {
-        var authority = AllowedHosts.authority(site).toLowerCase(Locale.ROOT);
+    private boolean isAllowedOrigin(String origin, String host) {
+        var authority = AllowedHosts.authority(origin).toLowerCase(Locale.ROOT);
         return authority.equalsIgnoreCase(host)
-                || (!authority.isEmpty() && sites.contains(authority));
+                || (!authority.isEmpty() && allowedOrigins.contains(authority));
     }
 
-    private static Problem unknown(String host) {
+    private static Problem unknownHostProblem(String host) {
         return new Problem(
                 Code.FOREIGN_PAGE,
                 "Host '%s' is not a known node name or address, so the request was blocked as possible DNS rebinding. Nothing was changed."
-                        .formatted(Fields.shown(host, LONGEST_SHOWN)),
+                        .formatted(FieldReader.toDisplayText(host, MAX_DISPLAY_LENGTH)),
                 "Use the node's IP address, or send the token. To allow this name, add it to the node's line in /etc/hosts and restart the node.");
     }
 
-    private static Problem sentBy(String site) {
+    private static Problem crossOriginProblem(String origin) {
         return new Problem(
                 Code.FOREIGN_PAGE,
                 "Cross-origin request from '%s' was blocked. Nothing was changed."
-                        .formatted(Fields.shown(site, LONGEST_SHOWN)),
+                        .formatted(FieldReader.toDisplayText(origin, MAX_DISPLAY_LENGTH)),
                 "If this is your site, send the request from its backend, without an Origin header.");
     }
 }

@@ -18,116 +18,116 @@ final class LoginThrottle {
     private static final Logger LOG = LoggerFactory.getLogger(LoginThrottle.class);
 
     /** People mistype. */
-    private static final int FREE = 5;
+    private static final int MAX_FAILURES_PER_USER = 5;
 
     /** Several people may sit behind one address. */
-    private static final int FREE_FOR_ALL_NAMES = 20;
+    private static final int MAX_FAILURES_PER_ADDRESS = 20;
 
-    private static final Duration PAUSE = Duration.ofSeconds(10);
-    private static final long FORGOTTEN = Duration.ofHours(1).toNanos();
+    private static final Duration THROTTLE_DELAY = Duration.ofSeconds(10);
+    private static final long FAILURE_EXPIRY_NANOS = Duration.ofHours(1).toNanos();
 
     /** Somebody who guesses with ever new names fills the log no faster than with one. */
-    private static final long TOLD = Duration.ofMinutes(1).toNanos();
+    private static final long WARNING_INTERVAL_NANOS = Duration.ofMinutes(1).toNanos();
 
-    private static final int MOST = 10_000;
+    private static final int MAX_ENTRIES = 10_000;
 
     /** The longest untouched one first. */
-    private final Map<Guesser, Count> counts = new LinkedHashMap<>(16, 0.75f, true);
+    private final Map<Key, FailureCount> counts = new LinkedHashMap<>(16, 0.75f, true);
 
-    private final LongSupplier nanos;
-    private Optional<Long> toldAt = Optional.empty();
+    private final LongSupplier nanoClock;
+    private Optional<Long> lastWarningNanos = Optional.empty();
 
     /**
      * @param name empty: whichever they try
      */
-    private record Guesser(Optional<String> name, String address) {
-        static List<Guesser> both(String name, String address) {
+    private record Key(Optional<String> name, String address) {
+        static List<Key> forAttempt(String name, String address) {
             return List.of(
-                    new Guesser(Optional.of(name), address),
-                    new Guesser(Optional.empty(), address));
+                    new Key(Optional.of(name), address),
+                    new Key(Optional.empty(), address));
         }
 
-        int free() {
-            return name.isPresent() ? FREE : FREE_FOR_ALL_NAMES;
+        int maxFailures() {
+            return name.isPresent() ? MAX_FAILURES_PER_USER : MAX_FAILURES_PER_ADDRESS;
         }
     }
 
     /**
-     * @param last when the last try began
+     * @param lastAttemptNanos when the last try began
      */
-    private record Count(int wrong, long last) {}
+    private record FailureCount(int failures, long lastAttemptNanos) {}
 
     /**
-     * @param nanos a clock that never jumps
+     * @param nanoClock a clock that never jumps
      */
-    LoginThrottle(LongSupplier nanos) {
-        this.nanos = nanos;
+    LoginThrottle(LongSupplier nanoClock) {
+        this.nanoClock = nanoClock;
     }
 
     /**
-     * Counts a try as a wrong one until {@link #right} says otherwise, so that many at once count,
+     * Counts a try as a wrong one until {@link #onSuccess} says otherwise, so that many at once count,
      * too.
      *
      * @return how long to wait before a try is taken up; empty: this one is
      */
-    synchronized Optional<Duration> begin(String name, String address) {
-        long now = nanos.getAsLong();
-        var both = Guesser.both(name, address);
-        for (var who : both) {
-            var before = count(who, now);
-            var since = Duration.ofNanos(now - before.last());
-            if (before.wrong() >= who.free() && since.compareTo(PAUSE) < 0) {
-                return Optional.of(PAUSE.minus(since));
+    synchronized Optional<Duration> beginAttempt(String name, String address) {
+        long now = nanoClock.getAsLong();
+        var keys = Key.forAttempt(name, address);
+        for (var key : keys) {
+            var previous = currentCount(key, now);
+            var elapsed = Duration.ofNanos(now - previous.lastAttemptNanos());
+            if (previous.failures() >= key.maxFailures() && elapsed.compareTo(THROTTLE_DELAY) < 0) {
+                return Optional.of(THROTTLE_DELAY.minus(elapsed));
             }
         }
-        both.forEach(who -> counts.put(who, new Count(count(who, now).wrong() + 1, now)));
-        while (counts.size() > MOST) {
+        keys.forEach(key -> counts.put(key, new FailureCount(currentCount(key, now).failures() + 1, now)));
+        while (counts.size() > MAX_ENTRIES) {
             counts.remove(counts.keySet().iterator().next());
         }
         return Optional.empty();
     }
 
-    private Count count(Guesser who, long now) {
-        return Optional.ofNullable(counts.get(who))
-                .filter(count -> now - count.last() < FORGOTTEN)
-                .orElse(new Count(0, now));
+    private FailureCount currentCount(Key key, long now) {
+        return Optional.ofNullable(counts.get(key))
+                .filter(count -> now - count.lastAttemptNanos() < FAILURE_EXPIRY_NANOS)
+                .orElse(new FailureCount(0, now));
     }
 
     /** The try was not taken up after all: its password was compared with none. */
-    synchronized void withdraw(String name, String address) {
-        for (var who : Guesser.both(name, address)) {
+    synchronized void cancelAttempt(String name, String address) {
+        for (var key : Key.forAttempt(name, address)) {
             counts.computeIfPresent(
-                    who,
+                    key,
                     (_, count) ->
-                            count.wrong() > 1 ? new Count(count.wrong() - 1, count.last()) : null);
+                            count.failures() > 1 ? new FailureCount(count.failures() - 1, count.lastAttemptNanos()) : null);
         }
     }
 
-    synchronized void right(String name, String address) {
-        withdraw(name, address);
-        counts.remove(new Guesser(Optional.of(name), address));
+    synchronized void onSuccess(String name, String address) {
+        cancelAttempt(name, address);
+        counts.remove(new Key(Optional.of(name), address));
     }
 
     /**
      * Tells the log once that somebody guesses.
      *
-     * @param isThere whether there is such a name. If not, it is not shown: people type their
+     * @param userExists whether there is such a name. If not, it is not shown: people type their
      *     password in the wrong place, too
      */
-    synchronized void wrong(String name, boolean isThere, String address) {
-        long now = nanos.getAsLong();
-        for (var who : Guesser.both(name, address)) {
-            if (count(who, now).wrong() == who.free()
-                    && toldAt.filter(at -> now - at < TOLD).isEmpty()) {
-                toldAt = Optional.of(now);
+    synchronized void onFailure(String name, boolean userExists, String address) {
+        long now = nanoClock.getAsLong();
+        for (var key : Key.forAttempt(name, address)) {
+            if (currentCount(key, now).failures() == key.maxFailures()
+                    && lastWarningNanos.filter(warnedAt -> now - warnedAt < WARNING_INTERVAL_NANOS).isEmpty()) {
+                lastWarningNanos = Optional.of(now);
                 LOG.warn(
                         "{} failed logins for {} from {}: limiting to one attempt every {} s",
-                        who.free(),
-                        who.name()
-                                .map(one -> isThere ? one : "an unknown user")
+                        key.maxFailures(),
+                        key.name()
+                                .map(userName -> userExists ? userName : "an unknown user")
                                 .orElse("multiple users"),
                         address,
-                        PAUSE.toSeconds());
+                        THROTTLE_DELAY.toSeconds());
             }
         }
     }

@@ -14,10 +14,10 @@ final class PasswordHash {
     private static final int HASH_BYTES = 32;
 
     /** The first cluster version in which all nodes read PHC strings. */
-    private static final int PHC_SINCE = 4;
+    private static final int PHC_MIN_CLUSTER_VERSION = 4;
 
     /** The cost of new PHC strings. It can rise up to {@link #MAX_COST}. */
-    private static final Cost COST = new Cost(19 * 1024, 2, 1);
+    private static final Cost CURRENT_COST = new Cost(19 * 1024, 2, 1);
 
     /** The legacy format, {@code salt$hash}, implies this cost, so it must never change. */
     private static final Cost LEGACY_COST = new Cost(19 * 1024, 2, 1);
@@ -25,15 +25,15 @@ final class PasswordHash {
     /** A stored hash must not exhaust the node's heap or stall other logins. */
     private static final Cost MAX_COST = new Cost(48 * 1024, 10, 4);
 
-    private static final Pattern PHC =
+    private static final Pattern PHC_FORMAT =
             Pattern.compile(
                     "\\$argon2id\\$v=19\\$m=([1-9]\\d{0,8}),t=([1-9]\\d{0,8}),p=([1-9]\\d{0,2})\\$([A-Za-z0-9+/]{11,64})\\$([A-Za-z0-9+/]{22,86})");
-    private static final Pattern LEGACY =
+    private static final Pattern LEGACY_FORMAT =
             Pattern.compile("([A-Za-z0-9+/]{22})==\\$([A-Za-z0-9+/]{43})=");
 
     /** Takes as long to compare as a real hash. */
     static final PasswordHash DUMMY =
-            new PasswordHash(COST, new byte[SALT_BYTES], new byte[HASH_BYTES]);
+            new PasswordHash(CURRENT_COST, new byte[SALT_BYTES], new byte[HASH_BYTES]);
 
     private record Cost(int memoryKiB, int iterations, int lanes) {
         boolean isSupported() {
@@ -57,7 +57,7 @@ final class PasswordHash {
     /** Hashes a password in the newest format that all nodes of this cluster version can verify. */
     static String create(String password, byte[] salt, int clusterVersion) {
         var base64 = Base64.getEncoder();
-        if (clusterVersion < PHC_SINCE) {
+        if (clusterVersion < PHC_MIN_CLUSTER_VERSION) {
             return base64.encodeToString(salt)
                     + "$"
                     + base64.encodeToString(derive(password, salt, LEGACY_COST, HASH_BYTES));
@@ -65,20 +65,20 @@ final class PasswordHash {
         var unpadded = base64.withoutPadding();
         return "$argon2id$v=19$m=%s,t=%s,p=%s$%s$%s"
                 .formatted(
-                        COST.memoryKiB(),
-                        COST.iterations(),
-                        COST.lanes(),
+                        CURRENT_COST.memoryKiB(),
+                        CURRENT_COST.iterations(),
+                        CURRENT_COST.lanes(),
                         unpadded.encodeToString(salt),
-                        unpadded.encodeToString(derive(password, salt, COST, HASH_BYTES)));
+                        unpadded.encodeToString(derive(password, salt, CURRENT_COST, HASH_BYTES)));
     }
 
     /** Returns empty if the text is malformed or its cost is out of bounds. */
     static Optional<PasswordHash> parse(String text) {
-        var legacy = LEGACY.matcher(text);
+        var legacy = LEGACY_FORMAT.matcher(text);
         if (legacy.matches()) {
             return decode(LEGACY_COST, legacy.group(1), legacy.group(2));
         }
-        var phc = PHC.matcher(text);
+        var phc = PHC_FORMAT.matcher(text);
         if (!phc.matches()) {
             return Optional.empty();
         }

@@ -1,11 +1,11 @@
 package dev.belay.feature.access;
 
 import dev.belay.http.Handlers;
-import dev.belay.decision.access.Secret;
-import dev.belay.http.Limits;
+import dev.belay.decision.access.SecretHash;
+import dev.belay.http.ApiLimits;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
-import dev.belay.http.RequestRate;
+import dev.belay.http.RequestRateLimiter;
 import java.security.SecureRandom;
 import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -22,11 +22,11 @@ import org.slf4j.LoggerFactory;
  * time; and in a thread of its own, as a lease does not wait for it.
  */
 final class Passwords {
-    static final int SHORTEST = 8;
-    static final int LONGEST = 200;
+    static final int MIN_LENGTH = 8;
+    static final int MAX_LENGTH = 200;
 
     private static final Logger LOG = LoggerFactory.getLogger(Passwords.class);
-    private static final int WAITING = 10;
+    private static final int QUEUE_CAPACITY = 10;
 
     private static final SecureRandom RANDOM = new SecureRandom();
 
@@ -34,47 +34,47 @@ final class Passwords {
      * Each hash leaves garbage of an eighth of the node's memory. Whoever tries passwords all day
      * must not keep the node collecting that.
      */
-    private static final RequestRate PACE =
-            new RequestRate(new Limits.Rate(1, 20), System::nanoTime);
+    private static final RequestRateLimiter RATE_LIMITER =
+            new RequestRateLimiter(new ApiLimits.Rate(1, 20), System::nanoTime);
 
-    private static final ThreadPoolExecutor ONE_AT_A_TIME = oneAtATime();
+    private static final ThreadPoolExecutor EXECUTOR = createExecutor();
 
     private Passwords() {}
 
-    private static ThreadPoolExecutor oneAtATime() {
-        var one =
+    private static ThreadPoolExecutor createExecutor() {
+        var executor =
                 new ThreadPoolExecutor(
                         1,
                         1,
                         10,
                         TimeUnit.SECONDS,
-                        new ArrayBlockingQueue<>(WAITING),
+                        new ArrayBlockingQueue<>(QUEUE_CAPACITY),
                         Thread.ofPlatform()
                                 .name("passwords")
                                 .daemon()
                                 .priority(Thread.MIN_PRIORITY)
                                 .factory());
-        one.allowCoreThreadTimeOut(true);
-        return one;
+        executor.allowCoreThreadTimeOut(true);
+        return executor;
     }
 
-    static Secret hashed(String password, int clusterVersion) {
-        return inTurn(() -> {
+    static SecretHash hash(String password, int clusterVersion) {
+        return submit(() -> {
             var salt = new byte[PasswordHash.SALT_BYTES];
             RANDOM.nextBytes(salt);
-            return new Secret(PasswordHash.create(password, salt, clusterVersion));
+            return new SecretHash(PasswordHash.create(password, salt, clusterVersion));
         });
     }
 
     /**
      * Whether this is the password.
      *
-     * @param kept empty: there is none. The answer takes as long, so nobody learns who has one
+     * @param storedHash empty: there is none. The answer takes as long, so nobody learns who has one
      */
-    static boolean isRight(String password, Optional<Secret> kept) {
-        return inTurn(() -> {
-            var hash = kept.map(Secret::hash).flatMap(PasswordHash::parse);
-            if (kept.isPresent() && hash.isEmpty()) {
+    static boolean verify(String password, Optional<SecretHash> storedHash) {
+        return submit(() -> {
+            var hash = storedHash.map(SecretHash::hash).flatMap(PasswordHash::parse);
+            if (storedHash.isPresent() && hash.isEmpty()) {
                 LOG.warn(
                         "A login failed because the stored password hash is malformed or too expensive. Reset the password: belay user reset <name>");
             }
@@ -82,18 +82,18 @@ final class Passwords {
         });
     }
 
-    private static <T> T inTurn(Supplier<T> work) {
-        if (!PACE.admitsOneMore()) {
-            throw busy();
+    private static <T> T submit(Supplier<T> work) {
+        if (!RATE_LIMITER.tryAcquire()) {
+            throw tooManyLogins();
         }
         try {
-            return Handlers.await(CompletableFuture.supplyAsync(work, ONE_AT_A_TIME));
+            return Handlers.await(CompletableFuture.supplyAsync(work, EXECUTOR));
         } catch (RejectedExecutionException e) {
-            throw busy();
+            throw tooManyLogins();
         }
     }
 
-    private static ProblemException busy() {
+    private static ProblemException tooManyLogins() {
         return new ProblemException(
                 Code.TOO_MANY_REQUESTS,
                 "This node is handling too many logins. Nothing was changed.",

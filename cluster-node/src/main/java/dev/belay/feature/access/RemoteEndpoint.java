@@ -25,25 +25,25 @@ public final class RemoteEndpoint {
 
     private final ActorSystem<?> system;
     private final Endpoint endpoint;
-    private final Function<Endpoint, Route> api;
-    private final BooleanSupplier allowed;
+    private final Function<Endpoint, Route> routeFactory;
+    private final BooleanSupplier remoteLoginAllowed;
     private boolean isOpen;
 
     private RemoteEndpoint(
             ActorSystem<?> system,
             Endpoint endpoint,
-            Function<Endpoint, Route> api,
-            BooleanSupplier allowed) {
+            Function<Endpoint, Route> routeFactory,
+            BooleanSupplier remoteLoginAllowed) {
         this.system = system;
         this.endpoint = endpoint;
-        this.api = api;
-        this.allowed = allowed;
+        this.routeFactory = routeFactory;
+        this.remoteLoginAllowed = remoteLoginAllowed;
     }
 
     /** The configured endpoint, and where people on other machines log in. */
-    public static Endpoint named(NodeSettings settings) {
+    public static Endpoint resolve(NodeSettings settings) {
         var endpoint = settings.endpoint();
-        var address = HostAddress.alone(settings.self().address());
+        var address = HostAddress.withoutBrackets(settings.self().address());
         // A trial's only node has no other address than the one on which it listens already.
         if (!endpoint.isPlainLoopback()
                 || endpoint.port() == 0
@@ -51,10 +51,10 @@ public final class RemoteEndpoint {
             return endpoint;
         }
         try {
-            return endpoint.with(
-                    new Endpoint.Outer(
+            return endpoint.withRemoteAccess(
+                    new Endpoint.RemoteAccess(
                             address,
-                            SelfSignedCertificate.in(
+                            SelfSignedCertificate.loadOrCreate(
                                     settings.dataDir(),
                                     settings.self().name().value(),
                                     address,
@@ -66,31 +66,31 @@ public final class RemoteEndpoint {
     }
 
     /** Opens it once remote login is allowed, and closes it with the actor system. */
-    public static PeriodicTask keep(
+    public static PeriodicTask createTask(
             ActorSystem<?> system,
-            Endpoint outside,
-            Function<Endpoint, Route> api,
-            BooleanSupplier allowed) {
+            Endpoint externalEndpoint,
+            Function<Endpoint, Route> routeFactory,
+            BooleanSupplier remoteLoginAllowed) {
         return new PeriodicTask(
                 "outer-endpoint",
                 "enable remote login",
-                new RemoteEndpoint(system, outside, api, allowed)::look);
+                new RemoteEndpoint(system, externalEndpoint, routeFactory, remoteLoginAllowed)::openIfAllowed);
     }
 
-    private void look() throws InterruptedException {
-        if (isOpen || !allowed.getAsBoolean()) {
+    private void openIfAllowed() throws InterruptedException {
+        if (isOpen || !remoteLoginAllowed.getAsBoolean()) {
             return;
         }
         try {
             var server =
-                    HttpServer.start(system, endpoint, api.apply(endpoint))
+                    HttpServer.start(system, endpoint, routeFactory.apply(endpoint))
                             .toCompletableFuture()
                             .get();
             isOpen = true;
             LOG.info(
                     "remote login available at {}, certificate fingerprint {}",
                     server.uri(),
-                    endpoint.outer().orElseThrow().certificate().fingerprint());
+                    endpoint.remoteAccess().orElseThrow().certificate().fingerprint());
         } catch (ExecutionException e) {
             throw new IllegalStateException(e.getCause());
         }

@@ -1,6 +1,6 @@
 package dev.belay.feature.access;
 
-import dev.belay.decision.access.Secret;
+import dev.belay.decision.access.SecretHash;
 import dev.belay.os.Sha256;
 import dev.belay.tls.Fingerprint;
 import java.math.BigInteger;
@@ -16,20 +16,20 @@ public final class Secrets {
 
     private Secrets() {}
 
-    static String token() {
-        return word(TOKEN_BITS);
+    static String newToken() {
+        return randomString(TOKEN_BITS);
     }
 
     /** Short, and in groups: somebody may have to type it. */
-    public static String invitation() {
-        return Fingerprint.inGroups(word(INVITATION_BITS));
+    public static String newInvitationCode() {
+        return Fingerprint.hyphenate(randomString(INVITATION_BITS));
     }
 
-    public static String joinToken() {
-        return word(INVITATION_BITS);
+    public static String newJoinToken() {
+        return randomString(INVITATION_BITS);
     }
 
-    private static String word(int bits) {
+    private static String randomString(int bits) {
         return new BigInteger(bits, RANDOM).toString(Character.MAX_RADIX);
     }
 
@@ -38,15 +38,15 @@ public final class Secrets {
      * of the line that {@code belay user add} printed. The certificate's fingerprint after the dot
      * is for the client, and no part of the secret.
      */
-    public static Secret ofInvitation(String typed) {
-        var line = typed.strip();
+    public static SecretHash hashInvitation(String input) {
+        var line = input.strip();
         var code = line.substring(line.lastIndexOf(' ') + 1).replaceFirst("\\..*", "");
-        return secret(code.replace("-", "").toLowerCase(Locale.ROOT));
+        return secretHash(code.replace("-", "").toLowerCase(Locale.ROOT));
     }
 
     /** Nobody who reads it finds the word, which is too long to be tried out. */
-    static Secret secret(String word) {
-        return new Secret(hash(word));
+    static SecretHash secretHash(String token) {
+        return new SecretHash(hash(token));
     }
 
     /** The cluster log keeps only this hash, so reading the log reveals no token. */

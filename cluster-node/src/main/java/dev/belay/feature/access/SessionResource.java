@@ -1,29 +1,30 @@
 package dev.belay.feature.access;
 
+import dev.belay.model.WireName;
 import dev.belay.model.WireNames;
 import dev.belay.admin.ClusterReader;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Accounts.User;
-import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.access.RevokedSessions.RevokeSession;
 import dev.belay.decision.access.Role;
-import dev.belay.decision.access.Secret;
+import dev.belay.decision.access.SecretHash;
 import dev.belay.decision.access.TokenSession;
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Carrier;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Endpoint;
-import dev.belay.http.Gate;
+import dev.belay.http.SharedTokenAuth;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.input.Fields;
-import dev.belay.model.Fault;
+import dev.belay.input.FieldReader;
+import dev.belay.model.FieldError;
 import java.time.Clock;
 import java.time.Instant;
 import java.util.List;
@@ -42,33 +43,33 @@ import org.apache.pekko.http.javadsl.model.headers.RawHeader;
  * it.
  */
 public final class SessionResource implements Resource {
-    private static final int MOST = 60;
+    private static final int MAX_NAME_LENGTH = 60;
 
     /** Leaves room for the whole line that {@code belay user add} prints. */
-    private static final int LONGEST_INVITATION = 500;
+    private static final int MAX_INVITATION_LENGTH = 500;
 
     private final AccountStore store;
     private final ClusterReader reader;
-    private final Carrier carrier;
-    private final Gate gate;
-    private final Authenticator callers;
-    private final LoginThrottle guesses = new LoginThrottle(System::nanoTime);
+    private final ReplyAwaiter replyAwaiter;
+    private final SharedTokenAuth sharedToken;
+    private final Authenticator authenticator;
+    private final LoginThrottle throttle = new LoginThrottle(System::nanoTime);
     private final Endpoint endpoint;
 
     SessionResource(ApiContext api, AccountStore store) {
         this.store = store;
         this.reader = api.reader();
-        this.carrier = api.carrier();
-        this.gate = api.endpoint().gate();
-        this.callers = new Authenticator(gate, store, Clock.systemUTC());
+        this.replyAwaiter = api.replyAwaiter();
+        this.sharedToken = api.endpoint().sharedToken();
+        this.authenticator = new Authenticator(sharedToken, store, Clock.systemUTC());
         this.endpoint = api.endpoint();
     }
 
     /**
      * Who is logged in.
      *
-     * @param end null: it does not end by itself
-     * @param loginAt where people on other machines log in; null: the configuration says it
+     * @param expiresAt null: it does not end by itself
+     * @param loginUrl where people on other machines log in; null: the configuration says it
      * @param certificate the fingerprint of the one that this node has made itself, and shows there
      */
     public record SessionView(
@@ -76,19 +77,19 @@ public final class SessionResource implements Resource {
             String name,
             Role role,
             List<String> vms,
-            Optional<Instant> end,
-            Optional<String> loginAt,
+            @WireName("end") Optional<Instant> expiresAt,
+            @WireName("loginAt") Optional<String> loginUrl,
             Optional<String> certificate) {}
 
     private SessionView view(Caller caller) {
         return new SessionView(
                 true,
                 caller.name(),
-                caller.may().role(),
-                caller.may().vms(),
-                caller.end(),
-                endpoint.outsideUrl(),
-                endpoint.outer().map(outer -> outer.certificate().fingerprint().toString()));
+                caller.permissions().role(),
+                caller.permissions().vms(),
+                caller.expiresAt(),
+                endpoint.remoteUrl(),
+                endpoint.remoteAccess().map(remoteAccess -> remoteAccess.certificate().fingerprint().toString()));
     }
 
     /**
@@ -97,7 +98,7 @@ public final class SessionResource implements Resource {
      * @param invitation instead of a name, for the first time
      * @param from which machine or browser
      */
-    private record Attempt(
+    private record LoginAttempt(
             Optional<String> name, Optional<String> invitation, String password, String from) {}
 
     @Override
@@ -109,124 +110,124 @@ public final class SessionResource implements Resource {
     }
 
     private HttpResponse show(HttpRequest request) {
-        Query.of(request);
-        return Answers.json(200, view(Caller.of(request)));
+        QueryParameters.of(request);
+        return Responses.json(200, view(Caller.of(request)));
     }
 
     private HttpResponse open(HttpRequest request) {
-        Query.of(request);
+        QueryParameters.of(request);
         return ((HttpEntity.Strict) request.entity()).getData().isEmpty()
-                ? withToken(request)
-                : withPassword(request);
+                ? openWithToken(request)
+                : openWithPassword(request);
     }
 
-    private HttpResponse withToken(HttpRequest request) {
+    private HttpResponse openWithToken(HttpRequest request) {
         var authorization = Authenticator.authorization(request);
-        if (gate.isToken(authorization)) {
+        if (sharedToken.matches(authorization)) {
             var session = store.tokenSessions().open();
-            return opened(Caller.WITH_TOKEN.until(session.end()), gate.cookie(session));
+            return sessionResponse(Caller.SHARED_TOKEN.withExpiry(session.expiresAt()), sharedToken.signSession(session));
         }
-        if (callers.isNoPage(request)) {
-            return opened(callers.of(request).orElseThrow(), Gate.word(authorization));
+        if (authenticator.hasValidAuthorizationHeader(request)) {
+            return sessionResponse(authenticator.authenticate(request).orElseThrow(), SharedTokenAuth.bearerToken(authorization));
         }
-        if (!gate.isOpen() || store.accounts().areUsed()) {
-            throw new ProblemException(callers.refusal(request));
+        if (!sharedToken.isDisabled() || store.accounts().requiresAuthentication()) {
+            throw new ProblemException(authenticator.refusal(request));
         }
-        return opened(Caller.ANYBODY, Optional.empty());
+        return sessionResponse(Caller.ANONYMOUS, Optional.empty());
     }
 
-    private HttpResponse withPassword(HttpRequest request) {
+    private HttpResponse openWithPassword(HttpRequest request) {
         var attempt =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
                         "name and password",
-                        SessionResource::attempt);
-        if (!store.knowsAccounts()) {
-            throw new ProblemException(Authenticator.notYet());
+                        SessionResource::parseAttempt);
+        if (!store.isLoaded()) {
+            throw new ProblemException(Authenticator.accountsNotLoaded());
         }
-        var word = Secrets.token();
+        var sessionToken = Secrets.newToken();
         var accounts =
                 attempt.invitation()
                         .map(invitation ->
-                                choose(attempt, invitation, Authenticator.from(request), word))
-                        .orElseGet(() -> logIn(attempt, Authenticator.from(request), word));
-        var bearer = accounts.bearer(Secrets.secret(word), Instant.now());
-        return opened(Caller.of(bearer.orElseThrow()), Optional.of(word));
+                                redeemInvitation(attempt, invitation, Authenticator.remoteHost(request), sessionToken))
+                        .orElseGet(() -> logIn(attempt, Authenticator.remoteHost(request), sessionToken));
+        var bearer = accounts.authenticate(Secrets.secretHash(sessionToken), Instant.now());
+        return sessionResponse(Caller.of(bearer.orElseThrow()), Optional.of(sessionToken));
     }
 
-    private static Attempt attempt(Fields fields) {
-        var password = fields.text("password", Passwords.LONGEST);
-        var invitation = fields.text("invitation", LONGEST_INVITATION);
-        var name = fields.text("name", MOST);
+    private static LoginAttempt parseAttempt(FieldReader fields) {
+        var password = fields.text("password", Passwords.MAX_LENGTH);
+        var invitation = fields.text("invitation", MAX_INVITATION_LENGTH);
+        var name = fields.text("name", MAX_NAME_LENGTH);
         if (!fields.has("invitation")) {
             fields.required("name", name, "your user name");
         }
         if (invitation.isPresent()
-                && password.filter(it -> it.length() < Passwords.SHORTEST).isPresent()) {
-            fields.fault(
+                && password.filter(text -> text.length() < Passwords.MIN_LENGTH).isPresent()) {
+            fields.addError(
                     "password",
-                    "must be at least %d characters long".formatted(Passwords.SHORTEST));
+                    "must be at least %d characters long".formatted(Passwords.MIN_LENGTH));
         }
-        return new Attempt(
+        return new LoginAttempt(
                 name,
                 invitation,
                 fields.required("password", password, "a password"),
-                fields.text("from", MOST).orElse("browser"));
+                fields.text("from", MAX_NAME_LENGTH).orElse("browser"));
     }
 
-    private Accounts choose(Attempt attempt, String invitation, String address, String word) {
-        var secret = Secrets.ofInvitation(invitation);
-        var user = store.accounts().invited(secret, Instant.now());
+    private Accounts redeemInvitation(LoginAttempt attempt, String invitation, String address, String sessionToken) {
+        var invitationHash = Secrets.hashInvitation(invitation);
+        var user = store.accounts().findInvitedUser(invitationHash, Instant.now());
         if (user.isEmpty()) {
             throw new ProblemException(
                     Code.UNAUTHORIZED,
                     "This invitation code has already been used, is more than a day old, or is not valid for this cluster. Nothing was changed.",
                     "If you have already set a password, log in with it. Otherwise, ask an admin for a new code: belay user add.");
         }
-        var password = Passwords.hashed(attempt.password(), reader.version());
-        return carry(
+        var passwordHash = Passwords.hash(attempt.password(), reader.version());
+        return submit(
                 user.get().name(),
                 address,
                 new AccessInput.ChoosePassword(
-                        secret, password, attempt.from(), Secrets.secret(word)));
+                        invitationHash, passwordHash, attempt.from(), Secrets.secretHash(sessionToken)));
     }
 
-    private Accounts logIn(Attempt attempt, String address, String word) {
+    private Accounts logIn(LoginAttempt attempt, String address, String sessionToken) {
         var name = attempt.name().orElseThrow();
-        var kept = checked(name, address, attempt.password());
-        return carry(name, address, logIn(name, kept, attempt, word));
+        var storedHash = checkPassword(name, address, attempt.password());
+        return submit(name, address, loginCommand(name, storedHash, attempt, sessionToken));
     }
 
-    private record Change(String password, String newPassword) {}
+    private record PasswordChange(String password, String newPassword) {}
 
     private HttpResponse changePassword(HttpRequest request) {
-        Query.of(request);
+        QueryParameters.of(request);
         var change =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
                         "password and newPassword",
                         fields -> {
-                            var form =
+                            var expectedFormat =
                                     "a password of at least %d characters"
-                                            .formatted(Passwords.SHORTEST);
-                            return new Change(
+                                            .formatted(Passwords.MIN_LENGTH);
+                            return new PasswordChange(
                                     fields.required(
                                             "password",
-                                            fields.text("password", Passwords.LONGEST),
+                                            fields.text("password", Passwords.MAX_LENGTH),
                                             "your current password"),
                                     fields.required(
                                             "newPassword",
-                                            fields.text("newPassword", Passwords.LONGEST),
-                                            form));
+                                            fields.text("newPassword", Passwords.MAX_LENGTH),
+                                            expectedFormat));
                         });
-        if (change.newPassword().length() < Passwords.SHORTEST) {
+        if (change.newPassword().length() < Passwords.MIN_LENGTH) {
             throw RequestBody.invalid(
                     Code.INVALID_BODY,
                     List.of(
-                            new Fault(
+                            new FieldError(
                                     "newPassword",
                                     "must be at least %d characters long"
-                                            .formatted(Passwords.SHORTEST))));
+                                            .formatted(Passwords.MIN_LENGTH))));
         }
         var caller = Caller.of(request);
         if (store.accounts().user(caller.name()).isEmpty()) {
@@ -235,121 +236,121 @@ public final class SessionResource implements Resource {
                     "You are not logged in as a user, so you have no password. Nothing was changed.",
                     "Log in first. An admin can reset a password: belay user reset <name>");
         }
-        var address = Authenticator.from(request);
-        var word =
-                Secrets.secret(
-                        Gate.word(Authenticator.authorization(request))
-                                .or(() -> of(request))
+        var address = Authenticator.remoteHost(request);
+        var sessionHash =
+                Secrets.secretHash(
+                        SharedTokenAuth.bearerToken(Authenticator.authorization(request))
+                                .or(() -> sessionCookie(request))
                                 .orElse(""));
-        var old = checked(caller.name(), address, change.password());
-        var hash = Passwords.hashed(change.newPassword(), reader.version());
-        carry(
+        var oldHash = checkPassword(caller.name(), address, change.password());
+        var newHash = Passwords.hash(change.newPassword(), reader.version());
+        submit(
                 caller.name(),
                 address,
-                new AccessInput.ChangePassword(caller.name(), old, hash, word));
-        return Answers.json(200, view(caller));
+                new AccessInput.ChangePassword(caller.name(), oldHash, newHash, sessionHash));
+        return Responses.json(200, view(caller));
     }
 
     /** Returns the stored hash if the password is right. */
-    private Secret checked(String name, String address, String password) {
-        guesses.begin(name, address)
-                .ifPresent(wait -> {
+    private SecretHash checkPassword(String name, String address, String password) {
+        throttle.beginAttempt(name, address)
+                .ifPresent(delay -> {
                     throw new ProblemException(
                             Code.TOO_MANY_REQUESTS,
                             "Too many failed logins from this address. Nothing was changed.",
-                            "Try again in %d s.".formatted(wait.toSeconds() + 1));
+                            "Try again in %d s.".formatted(delay.toSeconds() + 1));
                 });
         var user = store.accounts().user(name);
-        var kept = user.flatMap(User::password);
-        if (!compared(name, address, password, kept)) {
-            guesses.wrong(name, user.isPresent(), address);
+        var storedHash = user.flatMap(User::password);
+        if (!verifyOrCancelAttempt(name, address, password, storedHash)) {
+            throttle.onFailure(name, user.isPresent(), address);
             throw new ProblemException(
                     Code.UNAUTHORIZED,
                     "Incorrect user name or password. Nothing was changed.",
                     "Try again. If you have not set a password yet, choose \"Use an invitation code\" in the web console. An admin can look up user names: belay user list.");
         }
-        guesses.right(name, address);
-        return kept.orElseThrow();
+        throttle.onSuccess(name, address);
+        return storedHash.orElseThrow();
     }
 
-    private boolean compared(String name, String address, String password, Optional<Secret> kept) {
+    private boolean verifyOrCancelAttempt(String name, String address, String password, Optional<SecretHash> storedHash) {
         try {
-            return Passwords.isRight(password, kept);
+            return Passwords.verify(password, storedHash);
         } catch (ProblemException e) {
-            guesses.withdraw(name, address);
+            throttle.cancelAttempt(name, address);
             throw e;
         }
     }
 
-    private static AccessInput logIn(String name, Secret password, Attempt attempt, String word) {
-        return new AccessInput.LogIn(name, password, attempt.from(), Secrets.secret(word));
+    private static AccessInput loginCommand(String name, SecretHash passwordHash, LoginAttempt attempt, String sessionToken) {
+        return new AccessInput.LogIn(name, passwordHash, attempt.from(), Secrets.secretHash(sessionToken));
     }
 
-    private Accounts carry(String name, String address, AccessInput wish) {
-        var what = WireNames.of(wish.getClass());
-        return carrier.carry(
-                new Carrier.Wish(
+    private Accounts submit(String name, String address, AccessInput command) {
+        var commandName = WireNames.of(command.getClass());
+        return replyAwaiter.await(
+                new ReplyAwaiter.RequestInfo(
                         "login",
                         "/api/v1/session",
                         "Retrying is safe: log in with your user name and password",
                         true),
-                store.request(wish, new Asked(Instant.now(), name, address, "", what)),
-                AccessResource::refused);
+                store.request(command, new RequestAudited(Instant.now(), name, address, "", commandName)),
+                AccessResource::toProblem);
     }
 
-    private HttpResponse opened(Caller caller, Optional<String> word) {
-        return Answers.json(200, view(caller))
-                .addHeaders(word.map(this::cookie).stream().map(HttpHeader.class::cast).toList());
+    private HttpResponse sessionResponse(Caller caller, Optional<String> sessionToken) {
+        return Responses.json(200, view(caller))
+                .addHeaders(sessionToken.map(this::setCookieHeader).stream().map(HttpHeader.class::cast).toList());
     }
 
-    private HttpHeader cookie(String session) {
+    private HttpHeader setCookieHeader(String sessionToken) {
         return RawHeader.create(
                 "Set-Cookie",
                 "%s=%s; Path=/; HttpOnly; SameSite=Strict%s"
                         .formatted(
-                                Gate.COOKIE,
-                                session,
+                                SharedTokenAuth.SESSION_COOKIE,
+                                sessionToken,
                                 endpoint.tls().isPresent() ? "; Secure" : ""));
     }
 
     /** Ends the session and deletes its cookie. Tokens themselves stay valid. */
     private HttpResponse close(HttpRequest request) {
-        Query.of(request);
+        QueryParameters.of(request);
         var caller = Caller.of(request);
-        var session = callers.tokenSession(request);
-        var login =
-                Gate.word(Authenticator.authorization(request))
-                        .or(() -> of(request).filter(_ -> session.isEmpty()))
-                        .filter(_ -> store.accounts().areUsed());
-        session.filter(store.tokenSessions()::isActive).ifPresent(active -> revoke(caller, active));
-        login.ifPresent(it -> logOut(caller, it));
-        return Answers.json(200, Map.of("open", false))
+        var sharedTokenSession = authenticator.tokenSession(request);
+        var loginToken =
+                SharedTokenAuth.bearerToken(Authenticator.authorization(request))
+                        .or(() -> sessionCookie(request).filter(_ -> sharedTokenSession.isEmpty()))
+                        .filter(_ -> store.accounts().requiresAuthentication());
+        sharedTokenSession.filter(store.tokenSessions()::isActive).ifPresent(activeSession -> revoke(caller, activeSession));
+        loginToken.ifPresent(token -> logOut(caller, token));
+        return Responses.json(200, Map.of("open", false))
                 .addHeader(
                         RawHeader.create(
                                 "Set-Cookie",
-                                Gate.COOKIE + "=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict"));
+                                SharedTokenAuth.SESSION_COOKIE + "=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict"));
     }
 
     private void revoke(Caller caller, TokenSession session) {
         var outcome = "The session has ended on this node, which keeps trying to inform the others";
-        carrier.carry(
-                new Carrier.Wish("logout", "/api/v1/session", outcome, true),
-                store.tokenSessions().revoke(session, caller.asksFor(RevokeSession.class)),
-                Carrier.conflict(outcome + "."));
+        replyAwaiter.await(
+                new ReplyAwaiter.RequestInfo("logout", "/api/v1/session", outcome, true),
+                store.tokenSessions().revoke(session, caller.auditEventForType(RevokeSession.class)),
+                ReplyAwaiter.asConflict(outcome + "."));
     }
 
-    private void logOut(Caller caller, String word) {
-        carry(caller.name(), caller.from(), new AccessInput.LogOut(Secrets.secret(word)));
+    private void logOut(Caller caller, String sessionToken) {
+        submit(caller.name(), caller.address(), new AccessInput.LogOut(Secrets.secretHash(sessionToken)));
     }
 
     /** What this request has of it. */
-    static Optional<String> of(HttpRequest request) {
+    static Optional<String> sessionCookie(HttpRequest request) {
         return request.getHeader("Cookie")
-                .flatMap(sent ->
-                        Stream.of(sent.value().split(";"))
+                .flatMap(header ->
+                        Stream.of(header.value().split(";"))
                                 .map(String::strip)
-                                .filter(cookie -> cookie.startsWith(Gate.COOKIE + "="))
-                                .map(cookie -> cookie.substring(Gate.COOKIE.length() + 1))
+                                .filter(cookie -> cookie.startsWith(SharedTokenAuth.SESSION_COOKIE + "="))
+                                .map(cookie -> cookie.substring(SharedTokenAuth.SESSION_COOKIE.length() + 1))
                                 .findFirst());
     }
 }

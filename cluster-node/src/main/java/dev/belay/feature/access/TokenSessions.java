@@ -4,7 +4,7 @@ import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.access.RevokedSessions;
 import dev.belay.decision.access.RevokedSessions.RevokeSession;
 import dev.belay.decision.access.TokenSession;
@@ -39,14 +39,14 @@ public final class TokenSessions {
     private static final Duration MAX_CLOCK_SKEW = Duration.ofHours(1);
 
     /** The first cluster version that replicates logouts. */
-    private static final int SINCE = 4;
+    private static final int REPLICATION_MIN_CLUSTER_VERSION = 4;
 
     private final ClusterReader reader;
     private final EntityRequests entities;
     private final InstantSource clock;
     private final Optional<Path> file;
     private final AtomicReference<RevokedSessions> revoked;
-    private RevokedSessions saved;
+    private RevokedSessions lastSaved;
 
     /**
      * @param file empty to keep this node's copy in memory only
@@ -60,38 +60,38 @@ public final class TokenSessions {
         this.entities = entities;
         this.clock = clock;
         this.file = file;
-        saved = file.filter(Files::exists).map(TokenSessions::load).orElse(RevokedSessions.NONE);
-        revoked = new AtomicReference<>(saved);
+        lastSaved = file.filter(Files::exists).map(TokenSessions::load).orElse(RevokedSessions.NONE);
+        revoked = new AtomicReference<>(lastSaved);
     }
 
     TokenSession open() {
         return new TokenSession(
-                Secrets.token(), clock.instant().plus(LIFETIME).truncatedTo(ChronoUnit.SECONDS));
+                Secrets.newToken(), clock.instant().plus(LIFETIME).truncatedTo(ChronoUnit.SECONDS));
     }
 
     boolean isActive(TokenSession session) {
         var now = clock.instant();
-        return session.end().isAfter(now)
-                && session.end().isBefore(now.plus(LIFETIME).plus(MAX_CLOCK_SKEW))
-                && !local().covers(session)
-                && !replicated().covers(session);
+        return session.expiresAt().isAfter(now)
+                && session.expiresAt().isBefore(now.plus(LIFETIME).plus(MAX_CLOCK_SKEW))
+                && !localRevocations().isRevoked(session)
+                && !replicatedRevocations().isRevoked(session);
     }
 
     /** Ends a session on this node at once. If storing that fails, {@link #sync} retries. */
-    CompletionStage<Reply<RevokedSessions>> revoke(TokenSession session, Asked by) {
-        revoked.updateAndGet(known -> known.with(List.of(session)));
+    CompletionStage<Reply<RevokedSessions>> revoke(TokenSession session, RequestAudited audit) {
+        revoked.updateAndGet(current -> current.with(List.of(session)));
         return Handlers.offload("save-logouts", this::save)
-                .thenCompose(_ -> replicate(session, Optional.of(by)));
+                .thenCompose(_ -> replicate(session, Optional.of(audit)));
     }
 
     /** Exchanges logouts between this node's file and the cluster log. Blocks. */
     void sync() {
-        var replicated = replicated();
-        revoked.updateAndGet(known -> known.with(replicated.sessions()));
+        var replicated = replicatedRevocations();
+        revoked.updateAndGet(current -> current.with(replicated.sessions()));
         try {
-            for (var session : local().sessions()) {
-                if (session.end().isAfter(clock.instant())
-                        && !replicated.covers(session)
+            for (var session : localRevocations().sessions()) {
+                if (session.expiresAt().isAfter(clock.instant())
+                        && !replicated.isRevoked(session)
                         && reader.isCurrent()) {
                     replicate(session, Optional.empty()).toCompletableFuture().join();
                 }
@@ -101,24 +101,24 @@ public final class TokenSessions {
         }
     }
 
-    private RevokedSessions local() {
+    private RevokedSessions localRevocations() {
         return Objects.requireNonNull(revoked.get());
     }
 
-    private RevokedSessions replicated() {
+    private RevokedSessions replicatedRevocations() {
         return reader.state(Singletons.REVOKED_SESSIONS);
     }
 
     private CompletionStage<Reply<RevokedSessions>> replicate(
-            TokenSession session, Optional<Asked> by) {
-        return reader.version() < SINCE
-                ? CompletableFuture.completedFuture(new Reply.Done<>(local()))
-                : entities.request(Singletons.REVOKED_SESSIONS, new RevokeSession(session), by);
+            TokenSession session, Optional<RequestAudited> audit) {
+        return reader.version() < REPLICATION_MIN_CLUSTER_VERSION
+                ? CompletableFuture.completedFuture(new Reply.Done<>(localRevocations()))
+                : entities.request(Singletons.REVOKED_SESSIONS, new RevokeSession(session), audit);
     }
 
     private synchronized void save() {
-        var current = local();
-        if (file.isEmpty() || current.equals(saved)) {
+        var current = localRevocations();
+        if (file.isEmpty() || current.equals(lastSaved)) {
             return;
         }
         try {
@@ -126,7 +126,7 @@ public final class TokenSessions {
                     file.get(),
                     String.join(
                             "\n", current.sessions().stream().map(TokenSession::text).toList()));
-            saved = current;
+            lastSaved = current;
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -2,7 +2,7 @@ package dev.belay.feature.adoption;
 
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
-import dev.belay.foreign.disk.Staging;
+import dev.belay.foreign.disk.ImportStagingArea;
 import dev.belay.foreign.libvirt.AdoptedVms;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
@@ -15,18 +15,18 @@ public final class AdoptionFeature {
     private AdoptionFeature() {}
 
     /** On a witness, {@code staging} is empty. */
-    public static Feature of(NodeContext node, Optional<Staging> staging) {
+    public static Feature of(NodeContext node, Optional<ImportStagingArea> staging) {
         return new Feature(
                 api -> resources(api, staging),
-                staging.stream().map(files -> sync(node, files)).toList());
+                staging.stream().map(stagingArea -> syncTask(node, stagingArea)).toList());
     }
 
-    public static List<Resource> resources(ApiContext api, Optional<Staging> staging) {
+    public static List<Resource> resources(ApiContext api, Optional<ImportStagingArea> staging) {
         return List.of(new AdoptionResource(api, staging));
     }
 
-    private static PeriodicTask sync(NodeContext node, Staging staging) {
-        var sync = AdoptedVms.sync(node.reader(), staging);
+    private static PeriodicTask syncTask(NodeContext node, ImportStagingArea staging) {
+        var sync = AdoptedVms.syncTask(node.reader(), staging);
         return new PeriodicTask(
                 "libvirt",
                 "update libvirt's definitions",

@@ -4,21 +4,21 @@ import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.vm.VmCreator;
 import dev.belay.feature.vm.VmResource;
-import dev.belay.foreign.disk.Staging;
-import dev.belay.foreign.libvirt.Adoption;
-import dev.belay.foreign.libvirt.Job;
-import dev.belay.foreign.libvirt.Redefinition;
-import dev.belay.foreign.libvirt.Release;
+import dev.belay.foreign.disk.ImportStagingArea;
+import dev.belay.foreign.libvirt.AdoptDomainJob;
+import dev.belay.foreign.libvirt.LibvirtJobContext;
+import dev.belay.foreign.libvirt.RedefineDomainJob;
+import dev.belay.foreign.libvirt.ReleaseDomainJob;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Carrier;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import dev.belay.job.ProgressJob;
 import dev.belay.model.VmName;
 import java.io.IOException;
@@ -31,12 +31,12 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 /**
  * The routes for adopted VMs. Each works on the libvirt of the server that receives the request.
  */
-record AdoptionResource(ApiContext api, Optional<Staging> staging) implements Resource {
-    private static final int SINCE = 3;
-    private static final int MAX_NAME = 255;
+record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) implements Resource {
+    private static final int MIN_CLUSTER_VERSION = 3;
+    private static final int MAX_NAME_LENGTH = 255;
 
     /** A libvirt that hangs must not collect threads. */
-    private static final Semaphore JOBS = new Semaphore(8);
+    private static final Semaphore JOB_PERMITS = new Semaphore(8);
 
     @Override
     public void register(RouteTable routes) {
@@ -44,124 +44,124 @@ record AdoptionResource(ApiContext api, Optional<Staging> staging) implements Re
         routes.onNamed(
                 "releaseVm",
                 (name, request) ->
-                        onAdopted(
+                        runOnAdoptedVm(
                                 name,
                                 request,
                                 "Release ",
-                                (job, vm) -> new Release(job, vm).run()));
+                                (context, vm) -> new ReleaseDomainJob(context, vm).run()));
         routes.onNamed(
                 "changeVmFromLibvirt",
                 (name, request) ->
-                        onAdopted(
+                        runOnAdoptedVm(
                                 name,
                                 request,
                                 "Change ",
-                                (job, vm) -> new Redefinition(job, vm.spec()).run()));
+                                (context, vm) -> new RedefineDomainJob(context, vm.spec()).run()));
     }
 
     private HttpResponse adopt(HttpRequest request) {
-        boolean dryRun = Query.of(request, "dryRun").flag("dryRun", false);
-        var wish =
+        boolean dryRun = QueryParameters.of(request, "dryRun").flag("dryRun", false);
+        var adoptRequest =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
                         "domain, and optionally name, mirror and disks",
                         fields ->
-                                new Adoption.Request(
+                                new AdoptDomainJob.Request(
                                         fields.required(
                                                 "domain",
-                                                fields.text("domain", MAX_NAME),
+                                                fields.text("domain", MAX_NAME_LENGTH),
                                                 "the VM's name in libvirt"),
-                                        fields.text("name", MAX_NAME).map(VmResource::name),
+                                        fields.text("name", MAX_NAME_LENGTH).map(VmResource::parseName),
                                         fields.flag("mirror", false),
-                                        fields.text("disks", MAX_NAME)
-                                                .map(AdoptionResource::diskChoice),
+                                        fields.text("disks", MAX_NAME_LENGTH)
+                                                .map(AdoptionResource::validateDiskChoice),
                                         dryRun));
         api.reader()
-                .versionRefusal(SINCE)
-                .ifPresent(why -> {
-                    throw conflict(Carrier.sentence(why), "Finish the update first.");
+                .versionRefusal(MIN_CLUSTER_VERSION)
+                .ifPresent(reason -> {
+                    throw conflict(ReplyAwaiter.asSentence(reason), "Finish the update first.");
                 });
-        return start(
+        return startJob(
                 request,
-                (dryRun ? "Check " : "Adopt ") + Fields.shown(wish.domain()),
+                (dryRun ? "Check " : "Adopt ") + FieldReader.toDisplayText(adoptRequest.domain()),
                 Optional.empty(),
-                job -> new Adoption(job, wish).run());
+                context -> new AdoptDomainJob(context, adoptRequest).run());
     }
 
-    private static String diskChoice(String text) {
+    private static String validateDiskChoice(String text) {
         if (!text.matches("original|kept|e[0-9]{1,18}")) {
             throw new ProblemException(
                     Problem.Code.INVALID_PARAMETER,
-                    "'%s' does not select any disks.".formatted(Fields.shown(text))
-                            + VmResource.UNCHANGED,
+                    "'%s' does not select any disks.".formatted(FieldReader.toDisplayText(text))
+                            + VmResource.NOTHING_CHANGED,
                     "Use original, kept, or an epoch such as e7.");
         }
         return text;
     }
 
-    private interface VmWork {
-        String run(Job job, Vm vm) throws IOException;
+    private interface VmTask {
+        String run(LibvirtJobContext context, Vm vm) throws IOException;
     }
 
-    private HttpResponse onAdopted(String name, HttpRequest request, String verb, VmWork work) {
-        Query.of(request);
-        var vm = VmResource.find(api, VmResource.name(name));
-        if (vm.vm().spec().adopted().isEmpty()) {
+    private HttpResponse runOnAdoptedVm(String name, HttpRequest request, String titlePrefix, VmTask task) {
+        QueryParameters.of(request);
+        var state = VmResource.find(api, VmResource.parseName(name));
+        if (state.vm().spec().adopted().isEmpty()) {
             throw conflict(
                     "VM '%s' was not adopted from libvirt.".formatted(name),
                     "Use belay vm change or belay vm delete.");
         }
-        if (!(vm instanceof VmState.Stopped)) {
+        if (!(state instanceof VmState.Stopped)) {
             throw conflict(
                     "VM '%s' is not stopped.".formatted(name),
                     "Run: belay vm stop %s --wait".formatted(name));
         }
-        return start(
+        return startJob(
                 request,
-                verb + name,
-                Optional.of(vm.vm().spec().name()),
-                job -> work.run(job, vm.vm()));
+                titlePrefix + name,
+                Optional.of(state.vm().spec().name()),
+                context -> task.run(context, state.vm()));
     }
 
-    private HttpResponse start(
-            HttpRequest request, String title, Optional<VmName> vm, Job.Work work) {
+    private HttpResponse startJob(
+            HttpRequest request, String title, Optional<VmName> vm, LibvirtJobContext.Task task) {
         var caller = Caller.of(request);
-        if (!caller.may().isForAllVms()) {
+        if (!caller.permissions().isForAllVms()) {
             throw new ProblemException(
                     Caller.forbidden(
                             "A libvirt definition can name any program, so this requires the admin role for all VMs"));
         }
-        var files =
+        var stagingArea =
                 staging.orElseThrow(() ->
                         conflict(
                                 "This node is a witness and has no libvirt VMs.",
                                 "Send the request to a server (--api)."));
-        var progress =
+        var progressJob =
                 new ProgressJob(
                         title,
-                        started -> {
-                            if (!JOBS.tryAcquire()) {
+                        progress -> {
+                            if (!JOB_PERMITS.tryAcquire()) {
                                 throw new IOException(
                                         "This server is busy with other libvirt VMs. See: belay tasks");
                             }
                             try {
-                                var vms = new VmCreator(api, caller);
-                                new Job(
+                                var creator = new VmCreator(api, caller);
+                                new LibvirtJobContext(
                                                 api,
-                                                vms::refuseConflicts,
-                                                vms::request,
-                                                vms::orphanedDisks,
-                                                files,
-                                                started)
-                                        .run(work);
+                                                creator::refuseConflicts,
+                                                creator::request,
+                                                creator::orphanedDisks,
+                                                stagingArea,
+                                                progress)
+                                        .run(task);
                             } finally {
-                                JOBS.release();
+                                JOB_PERMITS.release();
                             }
                         });
-        return api.tasks().answer(request, title, vm, progress.progress());
+        return api.tasks().trackAndRespond(request, title, vm, progressJob.updates());
     }
 
     private static ProblemException conflict(String cause, String remedy) {
-        return new ProblemException(Problem.Code.CONFLICT, cause + VmResource.UNCHANGED, remedy);
+        return new ProblemException(Problem.Code.CONFLICT, cause + VmResource.NOTHING_CHANGED, remedy);
     }
 }

@@ -7,13 +7,13 @@ import java.util.Optional;
 /** A destination for alerts that remembers whether it works. */
 interface AlertChannel {
     /** Sends what is due. Called each second, on a thread of its own. */
-    void work();
+    void sendDue();
 
     /** Tries the channel once, now. */
-    Delivery test(Alert alert);
+    DeliveryResult test(Alert alert);
 
     /** Returns the last attempt, if it failed. */
-    Optional<Delivery> failure();
+    Optional<DeliveryResult> lastFailure();
 
     /** Returns the ID under which a failure on this node is listed. */
     String problemId(ServerName node);

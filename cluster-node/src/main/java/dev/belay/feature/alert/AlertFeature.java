@@ -7,9 +7,9 @@ import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.Endpoint;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.tls.ServerCertificate;
 import java.nio.file.Path;
@@ -31,46 +31,46 @@ public final class AlertFeature {
             NodeContext node, Endpoint endpoint, BooleanSupplier allowsRemoteLogin) {
         var settings = node.settings();
         var self = settings.self();
-        var ways =
+        var transports =
                 new AlertTransports(
-                        settings.text("alerts.command"),
+                        settings.stringValue("alerts.command"),
                         new Webhook(
-                                settings.text("alerts.webhook"),
-                                settings.text("alerts.webhook-format")),
+                                settings.stringValue("alerts.webhook"),
+                                settings.stringValue("alerts.webhook-format")),
                         settings.mail()
                                 .map(account ->
-                                        new AlertMail(
+                                        new AlertMailer(
                                                 account,
-                                                HostAddress.inGreetings(self.address()),
-                                                () -> firstNode(settings))));
+                                                HostAddress.toSmtpGreetingName(self.address()),
+                                                () -> clusterIdentity(settings))));
         var alerts =
                 new AlertService(
                         node.reader(),
                         self.name(),
                         node.journal()::isLeader,
                         Clock.systemUTC(),
-                        ways,
-                        settings.text("alerts.heartbeat-url"),
+                        transports,
+                        settings.stringValue("alerts.heartbeat-url"),
                         settings.dataDir());
         // Read once: the node serves this certificate until it restarts, whatever becomes of the
         // file.
-        var file = settings.text("http.certificate");
+        var certificateFile = settings.stringValue("http.certificate");
         var validity =
-                file.isEmpty()
-                        ? endpoint.outer().map(outer -> outer.certificate().validity())
-                        : ServerCertificate.validity(Path.of(file));
+                certificateFile.isEmpty()
+                        ? endpoint.remoteAccess().map(remoteAccess -> remoteAccess.certificate().validity())
+                        : ServerCertificate.validity(Path.of(certificateFile));
         var remedy =
-                file.isEmpty()
+                certificateFile.isEmpty()
                         ? "Restart that node to generate a new certificate. The fingerprint will change."
-                        : "Renew %s, then restart that node.".formatted(file);
-        Supplier<NodeReport> own =
+                        : "Renew %s, then restart that node.".formatted(certificateFile);
+        Supplier<NodeReport> localReport =
                 () ->
                         new NodeReport(
                                 endpoint.consoleUrl(
-                                                HostAddress.beforePort(self.address()),
+                                                HostAddress.withBrackets(self.address()),
                                                 allowsRemoteLogin.getAsBoolean())
                                         .orElse(""),
-                                !alerts.undelivered().isEmpty(),
+                                !alerts.undeliveredIds().isEmpty(),
                                 Stream.concat(
                                                 Stream.concat(
                                                         alerts.problems().stream(),
@@ -82,36 +82,36 @@ public final class AlertFeature {
                                                                                 .stream())),
                                                 validity
                                                         .flatMap(period ->
-                                                                period.ofCertificate(
+                                                                period.certificateConcern(
                                                                         self.name(),
                                                                         remedy,
                                                                         Instant.now()))
                                                         .stream())
                                         .toList());
-        var reports = new NodeReports(settings.directory(), settings.lifelines().node(), own);
-        node.lifeline().reportIs(own);
-        node.notices().reportsAre(reports::of);
+        var reports = new NodeReports(settings.nodeDirectory(), settings.livenessPorts().node(), localReport);
+        node.livenessPort().setReportSupplier(localReport);
+        node.statusSources().setReportLookup(reports::reportOf);
         return new Feature(
                 _ -> resources(alerts::test),
                 Stream.concat(alerts.tasks().stream(), Stream.of(reports.task())).toList());
     }
 
     /**
-     * @param test sends a test alert by all channels, and blocks until they have answered
+     * @param sendTestAlert sends a test alert by all channels, and blocks until they have answered
      */
-    public static List<Resource> resources(Supplier<List<Delivery>> test) {
+    public static List<Resource> resources(Supplier<List<DeliveryResult>> sendTestAlert) {
         return List.of(routes ->
                 routes.on(
                         "testAlerts",
                         request -> {
-                            Query.of(request);
-                            return Answers.json(200, Handlers.idle(test));
+                            QueryParameters.of(request);
+                            return Responses.json(200, Handlers.withPermitReleased(sendTestAlert));
                         }));
     }
 
     /** Tells this cluster from others, whose nodes have other addresses. */
-    private static String firstNode(NodeSettings settings) {
-        return settings.directory().nodes().stream()
+    private static String clusterIdentity(NodeSettings settings) {
+        return settings.nodeDirectory().nodes().stream()
                 .map(node -> node.name() + " " + node.address())
                 .min(String::compareTo)
                 .orElseThrow();

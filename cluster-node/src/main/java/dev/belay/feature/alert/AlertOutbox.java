@@ -24,137 +24,137 @@ import org.slf4j.LoggerFactory;
  */
 final class AlertOutbox implements AlertChannel {
     private static final Logger LOG = LoggerFactory.getLogger(AlertOutbox.class);
-    private static final Duration FIRST_PAUSE = Duration.ofSeconds(10);
-    private static final int MAX_PAUSES = 6;
+    private static final Duration BACKOFF_STEP = Duration.ofSeconds(10);
+    private static final int MAX_BACKOFF_STEPS = 6;
 
-    private final AlertTransports.Way way;
-    private final Supplier<Alert> probe;
-    private final LongSupplier nanos;
+    private final AlertTransports.Destination destination;
+    private final Supplier<Alert> probeAlert;
+    private final LongSupplier nanoClock;
 
     // Guarded by this.
-    private final SequencedMap<String, List<Alert>> pending = new LinkedHashMap<>();
-    private Set<Alert> held = Set.of();
-    private Optional<Delivery> failure = Optional.empty();
-    private int failures;
-    private long retryAt;
+    private final SequencedMap<String, List<Alert>> pendingByProblemId = new LinkedHashMap<>();
+    private Set<Alert> withheldResolutions = Set.of();
+    private Optional<DeliveryResult> lastFailure = Optional.empty();
+    private int backoffSteps;
+    private long retryAtNanos;
 
     /**
-     * @param probe is sent after a failure when nothing else waits, to find out when the channel
+     * @param probeAlert is sent after a failure when nothing else waits, to find out when the channel
      *     works again
      */
-    AlertOutbox(AlertTransports.Way way, Supplier<Alert> probe, LongSupplier nanos) {
-        this.way = way;
-        this.probe = probe;
-        this.nanos = nanos;
+    AlertOutbox(AlertTransports.Destination destination, Supplier<Alert> probeAlert, LongSupplier nanoClock) {
+        this.destination = destination;
+        this.probeAlert = probeAlert;
+        this.nanoClock = nanoClock;
     }
 
     /** Queues a message. News of a problem replace older ones; its end follows them. */
     synchronized void add(Alert alert) {
-        var messages = pending.computeIfAbsent(alert.concern().id(), _ -> new ArrayList<>());
-        messages.removeIf(old ->
-                old.over()
-                        ? held.contains(old) || old.title().equals(alert.title())
-                        : !alert.over());
-        messages.add(alert);
+        var queuedAlerts = pendingByProblemId.computeIfAbsent(alert.concern().id(), _ -> new ArrayList<>());
+        queuedAlerts.removeIf(queued ->
+                queued.hasEnded()
+                        ? withheldResolutions.contains(queued) || queued.title().equals(alert.title())
+                        : !alert.hasEnded());
+        queuedAlerts.add(alert);
     }
 
     /**
      * Stops messages that are no longer true. The end of a problem that is back is held, as it may
      * be back only briefly. A problem whose end another node has reported is dropped.
      *
-     * @param open IDs of the problems that are not over
+     * @param openIds IDs of the problems that are not over
      * @param isSuperseded whether a problem is over although its ID is open
      */
-    synchronized void retain(Set<String> open, Predicate<Concern> isSuperseded) {
-        held =
-                pending.values().stream()
+    synchronized void suppressOutdated(Set<String> openIds, Predicate<Concern> isSuperseded) {
+        withheldResolutions =
+                pendingByProblemId.values().stream()
                         .flatMap(List::stream)
                         .filter(alert ->
-                                alert.over()
-                                        && open.contains(alert.concern().id())
+                                alert.hasEnded()
+                                        && openIds.contains(alert.concern().id())
                                         && !isSuperseded.test(alert.concern()))
                         .collect(Collectors.toSet());
-        pending.forEach((id, messages) -> {
-            if (!open.contains(id) && !messages.getLast().over()) {
-                messages.removeLast();
+        pendingByProblemId.forEach((id, queuedAlerts) -> {
+            if (!openIds.contains(id) && !queuedAlerts.getLast().hasEnded()) {
+                queuedAlerts.removeLast();
             }
         });
-        pending.values().removeIf(List::isEmpty);
+        pendingByProblemId.values().removeIf(List::isEmpty);
     }
 
-    private Stream<Alert> due() {
-        return pending.values().stream()
+    private Stream<Alert> dueAlerts() {
+        return pendingByProblemId.values().stream()
                 .flatMap(List::stream)
-                .filter(alert -> !held.contains(alert));
+                .filter(alert -> !withheldResolutions.contains(alert));
     }
 
     /** Returns the IDs of problems with undelivered messages. */
-    synchronized Set<String> pending() {
-        return due().map(alert -> alert.concern().id()).collect(Collectors.toSet());
+    synchronized Set<String> pendingIds() {
+        return dueAlerts().map(alert -> alert.concern().id()).collect(Collectors.toSet());
     }
 
     @Override
-    public void work() {
-        for (var next = next(); next.isPresent(); next = next()) {
-            record(next.get(), way.send(next.get()));
+    public void sendDue() {
+        for (var next = nextAlert(); next.isPresent(); next = nextAlert()) {
+            recordResult(next.get(), destination.send(next.get()));
         }
     }
 
-    private synchronized Optional<Alert> next() {
-        if (failure.isPresent() && nanos.getAsLong() - retryAt < 0) {
+    private synchronized Optional<Alert> nextAlert() {
+        if (lastFailure.isPresent() && nanoClock.getAsLong() - retryAtNanos < 0) {
             return Optional.empty();
         }
-        return due().findFirst().or(() -> failure.map(_ -> probe.get()));
+        return dueAlerts().findFirst().or(() -> lastFailure.map(_ -> probeAlert.get()));
     }
 
-    private synchronized void record(Alert alert, Delivery delivery) {
+    private synchronized void recordResult(Alert alert, DeliveryResult result) {
         var id = alert.concern().id();
-        var messages = pending.getOrDefault(id, new ArrayList<>());
-        pending.remove(id);
-        if (delivery.fault().isEmpty()) {
-            messages.remove(alert);
-            failure = Optional.empty();
-            failures = 0;
+        var queuedAlerts = pendingByProblemId.getOrDefault(id, new ArrayList<>());
+        pendingByProblemId.remove(id);
+        if (result.error().isEmpty()) {
+            queuedAlerts.remove(alert);
+            lastFailure = Optional.empty();
+            backoffSteps = 0;
         } else {
-            if (!failure.equals(Optional.of(delivery))) {
+            if (!lastFailure.equals(Optional.of(result))) {
                 LOG.warn(
                         "cannot send alert '{}' by {}, will retry: {}",
                         alert.title(),
-                        way.name(),
-                        delivery.fault());
+                        destination.name(),
+                        result.error());
             }
-            failure = Optional.of(delivery);
-            failures = Math.min(failures + 1, MAX_PAUSES);
-            retryAt = nanos.getAsLong() + FIRST_PAUSE.toNanos() * failures;
+            lastFailure = Optional.of(result);
+            backoffSteps = Math.min(backoffSteps + 1, MAX_BACKOFF_STEPS);
+            retryAtNanos = nanoClock.getAsLong() + BACKOFF_STEP.toNanos() * backoffSteps;
         }
         // To the back, so that one message that is refused does not block the others.
-        if (!messages.isEmpty()) {
-            pending.putLast(id, messages);
+        if (!queuedAlerts.isEmpty()) {
+            pendingByProblemId.putLast(id, queuedAlerts);
         }
     }
 
     @Override
-    public Delivery test(Alert alert) {
-        var delivery = way.test(alert);
-        record(alert, delivery);
-        return delivery;
+    public DeliveryResult test(Alert alert) {
+        var result = destination.test(alert);
+        recordResult(alert, result);
+        return result;
     }
 
     @Override
-    public synchronized Optional<Delivery> failure() {
-        return failure;
+    public synchronized Optional<DeliveryResult> lastFailure() {
+        return lastFailure;
     }
 
     @Override
     public String problemId(ServerName node) {
-        return "alerts/%s/%s".formatted(node, way.name());
+        return "alerts/%s/%s".formatted(node, destination.name());
     }
 
     /** Counts the channel as failing until a message gets through. */
-    synchronized void suspect() {
-        failure =
+    synchronized void markFailing() {
+        lastFailure =
                 Optional.of(
-                        Delivery.failed(way.name(), "delivery failed before this node restarted"));
-        retryAt = nanos.getAsLong();
+                        DeliveryResult.failed(destination.name(), "delivery failed before this node restarted"));
+        retryAtNanos = nanoClock.getAsLong();
     }
 }

@@ -5,15 +5,15 @@ import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.NodeReport;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.alert.Alert;
-import dev.belay.decision.alert.AlertSender;
-import dev.belay.decision.alert.Alerts;
-import dev.belay.decision.alert.Resolution;
+import dev.belay.decision.alert.AlertSenderElection;
+import dev.belay.decision.alert.AlertTracker;
+import dev.belay.decision.alert.AlertResolution;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.ObservedNode;
-import dev.belay.decision.status.Status;
+import dev.belay.decision.status.HealthSummary;
 import dev.belay.feature.status.ClusterObserver;
 import dev.belay.model.ServerName;
 import dev.belay.os.PeriodicTask;
@@ -38,208 +38,208 @@ import org.slf4j.LoggerFactory;
  */
 final class AlertService {
     /** A node that has found no majority for so long tells what it sees. */
-    private static final Duration ALONE = Duration.ofMinutes(1);
+    private static final Duration CATCH_UP_TIMEOUT = Duration.ofMinutes(1);
 
-    private static final Duration HEARTBEAT = Duration.ofMinutes(1);
+    private static final Duration HEARTBEAT_INTERVAL = Duration.ofMinutes(1);
     private static final Logger LOG = LoggerFactory.getLogger(AlertService.class);
 
     private final ClusterReader reader;
     private final ServerName self;
-    private final BooleanSupplier leads;
+    private final BooleanSupplier isLeader;
     private final Clock clock;
     private final DeliveredAlerts delivered;
     private final List<AlertOutbox> outboxes;
     private final List<AlertChannel> channels = new ArrayList<>();
-    private final List<PeriodicTask> threads = new ArrayList<>();
-    private final TimeMark begun = TimeMark.now();
-    private boolean knows; // Of the thread only.
-    private volatile Alerts alerts;
+    private final List<PeriodicTask> tasks = new ArrayList<>();
+    private final TimeMark startedAt = TimeMark.now();
+    private boolean isReady; // Of the thread only.
+    private volatile AlertTracker tracker;
 
     /**
-     * @param heartbeat a URL; may be empty
+     * @param heartbeatUrl a URL; may be empty
      */
     AlertService(
             ClusterReader reader,
             ServerName self,
-            BooleanSupplier leads,
+            BooleanSupplier isLeader,
             Clock clock,
-            AlertTransports ways,
-            String heartbeat,
+            AlertTransports transports,
+            String heartbeatUrl,
             Path dataDir) {
         this.reader = reader;
         this.self = self;
-        this.leads = leads;
+        this.isLeader = isLeader;
         this.clock = clock;
         delivered = new DeliveredAlerts(dataDir);
-        alerts = Alerts.resuming(delivered.read());
+        tracker = AlertTracker.restore(delivered.read());
         outboxes =
-                ways.all().stream()
-                        .map(way ->
+                transports.destinations().stream()
+                        .map(destination ->
                                 new AlertOutbox(
-                                        way,
+                                        destination,
                                         () ->
-                                                trial(
+                                                testAlert(
                                                         "Alert delivery by %s from %s is working again."
-                                                                .formatted(way.name(), self)),
+                                                                .formatted(destination.name(), self)),
                                         System::nanoTime))
                         .toList();
         outboxes.stream()
-                .filter(outbox -> alerts.tracked().contains(outbox.problemId(self)))
-                .forEach(AlertOutbox::suspect);
+                .filter(outbox -> tracker.trackedIds().contains(outbox.problemId(self)))
+                .forEach(AlertOutbox::markFailing);
         channels.addAll(outboxes);
-        BooleanSupplier hasQuorum = () -> leads.getAsBoolean() && reader.isCurrent();
-        if (ways.webhook().isMonitor()) {
+        BooleanSupplier isLeaderWithQuorum = () -> isLeader.getAsBoolean() && reader.isCurrent();
+        if (transports.webhook().isMonitor()) {
             channels.add(
-                    new Heartbeat(
+                    new HeartbeatChannel(
                             "webhook",
                             () ->
-                                    ways.webhook()
-                                            .state(
-                                                    alerts.open().stream()
+                                    transports.webhook()
+                                            .statusPayload(
+                                                    tracker.openAlerts().stream()
                                                             .filter(alert ->
-                                                                    alert.concern().needsSomebody()
+                                                                    alert.concern().needsAttention()
                                                                             || !alert.concern()
-                                                                                    .down()
+                                                                                    .downVms()
                                                                                     .isEmpty())
                                                             .toList()),
-                            hasQuorum,
-                            HEARTBEAT));
+                            isLeaderWithQuorum,
+                            HEARTBEAT_INTERVAL));
         }
-        if (!heartbeat.isEmpty()) {
+        if (!heartbeatUrl.isEmpty()) {
             channels.add(
-                    new Heartbeat(
+                    new HeartbeatChannel(
                             "heartbeat",
-                            () -> WebhookClient.Payload.get(heartbeat),
-                            hasQuorum,
-                            HEARTBEAT));
+                            () -> WebhookClient.Payload.get(heartbeatUrl),
+                            isLeaderWithQuorum,
+                            HEARTBEAT_INTERVAL));
         }
         channels.forEach(channel ->
-                threads.add(new PeriodicTask("alert-channel", "send alerts", channel::work)));
+                tasks.add(new PeriodicTask("alert-channel", "send alerts", channel::sendDue)));
         if (!channels.isEmpty()) {
-            threads.add(new PeriodicTask("alerts", "evaluate alerts", this::look));
+            tasks.add(new PeriodicTask("alerts", "evaluate alerts", this::evaluate));
         }
     }
 
     List<PeriodicTask> tasks() {
-        return List.copyOf(threads);
+        return List.copyOf(tasks);
     }
 
-    private void look() {
-        if (!knows) {
+    private void evaluate() {
+        if (!isReady) {
             // Until it has read the journal, all that it finds would look new or resolved.
-            knows = reader.isCurrent() || begun.isOlderThan(ALONE);
+            isReady = reader.isCurrent() || startedAt.isOlderThan(CATCH_UP_TIMEOUT);
             return;
         }
-        var seen = ClusterObserver.by(reader);
-        var conditions = seen.conditions();
-        var concerns = Status.of(seen, conditions).concerns();
-        var reporting =
-                seen.nodes().stream()
+        var cluster = ClusterObserver.observe(reader);
+        var conditions = cluster.conditions();
+        var concerns = HealthSummary.of(cluster, conditions).concerns();
+        var reportingNodes =
+                cluster.nodes().stream()
                         .map(ObservedNode::name)
                         .filter(node -> reader.report(node).isPresent())
                         .collect(Collectors.toSet());
         var resolution =
-                new Resolution(
-                        seen,
+                new AlertResolution(
+                        cluster,
                         conditions,
                         reader.state(Singletons.BACKUPS),
                         reader.state(Singletons.DRILLS),
-                        reporting);
-        var step =
-                alerts.look(
+                        reportingNodes);
+        var update =
+                tracker.update(
                         concerns,
-                        old -> resolution.of(old).filter(_ -> !isUntried(old)),
+                        concern -> resolution.outcome(concern).filter(_ -> !isAboutUntriedChannel(concern)),
                         clock.instant(),
-                        duty(seen));
-        alerts = step.next();
-        for (var alert : step.messages()) {
+                        senderRole(cluster));
+        tracker = update.next();
+        for (var alert : update.alerts()) {
             LOG.warn("alert: {}", alert.title());
             // A channel cannot report its own failure.
             outboxes.stream()
                     .filter(outbox ->
-                            alert.over()
-                                    || outbox.failure().isEmpty()
+                            alert.hasEnded()
+                                    || outbox.lastFailure().isEmpty()
                                     || !outbox.problemId(self).equals(alert.concern().id()))
                     .forEach(outbox -> outbox.add(alert));
         }
-        var open = alerts.tracked();
+        var openIds = tracker.trackedIds();
         outboxes.forEach(
-                outbox -> outbox.retain(open, old -> Alerts.isSuperseded(old, resolution::of)));
-        var pending = undelivered();
+                outbox -> outbox.suppressOutdated(openIds, concern -> AlertTracker.isSuperseded(concern, resolution::outcome)));
+        var undeliveredIds = undeliveredIds();
         delivered.write(
-                alerts.open().stream()
-                        .filter(alert -> !pending.contains(alert.concern().id()))
+                tracker.openAlerts().stream()
+                        .filter(alert -> !undeliveredIds.contains(alert.concern().id()))
                         .toList());
     }
 
-    private boolean isUntried(Concern problem) {
+    private boolean isAboutUntriedChannel(Concern problem) {
         return channels.stream()
                 .anyMatch(channel ->
                         channel.isUntried() && channel.problemId(self).equals(problem.id()));
     }
 
-    Set<String> undelivered() {
+    Set<String> undeliveredIds() {
         return outboxes.stream()
-                .flatMap(outbox -> outbox.pending().stream())
+                .flatMap(outbox -> outbox.pendingIds().stream())
                 .collect(Collectors.toSet());
     }
 
     /** Returns a problem for each kind of channel whose last attempt failed. */
     List<Concern> problems() {
-        var found = new TreeMap<String, Concern>();
+        var problemsById = new TreeMap<String, Concern>();
         for (var channel : channels) {
-            channel.failure()
+            channel.lastFailure()
                     .ifPresent(failure ->
-                            found.computeIfAbsent(
-                                    channel.problemId(self), id -> problem(id, failure)));
+                            problemsById.computeIfAbsent(
+                                    channel.problemId(self), id -> deliveryProblem(id, failure)));
         }
-        return List.copyOf(found.values());
+        return List.copyOf(problemsById.values());
     }
 
-    private Concern problem(String id, Delivery failure) {
+    private Concern deliveryProblem(String id, DeliveryResult failure) {
         return Concern.notice(
                 id,
                 Kind.ALERTS,
-                "Alert delivery by %s is failing on %s".formatted(failure.way(), self),
-                "Belay keeps retrying. Last error: " + AlertText.line(failure.fault()),
+                "Alert delivery by %s is failing on %s".formatted(failure.channel(), self),
+                "Belay keeps retrying. Last error: " + AlertText.toSingleLine(failure.error()),
                 "Fix the receiver or the belay.alerts settings in belay.conf. Then run on %s: belay alert test"
                         .formatted(self));
     }
 
-    private Alerts.Duty duty(ObservedCluster seen) {
-        return AlertSender.duty(
+    private AlertTracker.SenderRole senderRole(ObservedCluster cluster) {
+        return AlertSenderElection.senderRole(
                 self,
                 reader.isCurrent(),
-                leads.getAsBoolean(),
+                isLeader.getAsBoolean(),
                 reader.nodes().stream().filter(NodeInfo::reachable).map(NodeInfo::name).toList(),
-                seen.nodes().stream()
+                cluster.nodes().stream()
                         .flatMap(node -> reader.report(node.name()).stream())
                         .anyMatch(NodeReport::hasUndeliveredAlerts));
     }
 
     /** Tries all channels at the same time, and waits for the results. */
-    List<Delivery> test() {
-        var alert = trial("This test was requested on %s. No action is needed.".formatted(self));
-        var tries =
+    List<DeliveryResult> test() {
+        var alert = testAlert("This test was requested on %s. No action is needed.".formatted(self));
+        var attempts =
                 channels.stream()
                         .map(channel ->
                                 CompletableFuture.supplyAsync(
                                         () -> channel.test(alert), Thread::startVirtualThread))
                         .toList();
-        return tries.stream().map(CompletableFuture::join).toList();
+        return attempts.stream().map(CompletableFuture::join).toList();
     }
 
-    private Alert trial(String why) {
+    private Alert testAlert(String explanation) {
         var now = clock.instant();
         return new Alert(
-                Alert.Occasion.OPENED,
+                Alert.Transition.OPENED,
                 new Concern(
                         "test",
                         Kind.ACCESS,
                         Urgency.NONE,
                         Optional.of(now),
                         "Belay test alert",
-                        why,
+                        explanation,
                         "",
                         List.of(),
                         List.of()),

@@ -11,9 +11,9 @@ import java.util.stream.Stream;
 /** An alert as others get it. What people wrote in it has no line ends, and obeys nobody. */
 final class AlertText {
     /** A command gets the text in a variable, for which systems have a limit. */
-    private static final int MOST_NAMES = 100;
+    private static final int MAX_VM_NAMES = 100;
 
-    private static final int MOST_SAID = 500;
+    private static final int MAX_LINE_LENGTH = 500;
 
     private AlertText() {}
 
@@ -23,50 +23,50 @@ final class AlertText {
      */
     static String json(Alert alert) {
         var fields = Json.MAPPER.createObjectNode();
-        fields.put("text", title(alert) + "\n" + plain(alert));
-        fields.put("over", alert.over());
-        fields.put("occasion", alert.occasion().name());
-        fields.put("begun", alert.begun().toString());
+        fields.put("text", title(alert) + "\n" + body(alert));
+        fields.put("over", alert.hasEnded());
+        fields.put("occasion", alert.transition().name());
+        fields.put("begun", alert.startedAt().toString());
         fields.set("concern", Json.MAPPER.valueToTree(alert.concern()));
-        return Json.text(fields);
+        return Json.serialize(fields);
     }
 
     static String title(Alert alert) {
-        return PlainText.marked(alert.title());
+        return PlainText.maskControlCharacters(alert.title());
     }
 
     /** What others say, a mail server for example, in one line. */
-    static String line(String text) {
-        var plain = PlainText.marked(text.strip().replaceAll("\\s+", " "));
-        return plain.length() <= MOST_SAID ? plain : plain.substring(0, MOST_SAID) + "…";
+    static String toSingleLine(String text) {
+        var sanitized = PlainText.maskControlCharacters(text.strip().replaceAll("\\s+", " "));
+        return sanitized.length() <= MAX_LINE_LENGTH ? sanitized : sanitized.substring(0, MAX_LINE_LENGTH) + "…";
     }
 
     /** For a mail's body. */
-    static String plain(Alert alert) {
+    static String body(Alert alert) {
         var concern = alert.concern();
-        return alert.over()
-                ? (alert.occasion() == Alert.Occasion.CLOSED
+        return alert.hasEnded()
+                ? (alert.transition() == Alert.Transition.CLOSED
                                 ? "Not fixed, but the affected VM, node or schedule was stopped or removed. Original problem: "
                                 : "Resolved. Original problem: ")
-                        + PlainText.marked(concern.why())
+                        + PlainText.maskControlCharacters(concern.explanation())
                 : Stream.of(
-                                PlainText.marked(concern.why()),
-                                labelled("What to do", PlainText.marked(concern.todo())),
-                                labelled("Down", names(concern.down())),
-                                labelled("Not protected", names(concern.unprotected())))
+                                PlainText.maskControlCharacters(concern.explanation()),
+                                labeled("What to do", PlainText.maskControlCharacters(concern.remedy())),
+                                labeled("Down", formatNames(concern.downVms())),
+                                labeled("Not protected", formatNames(concern.unprotectedVms())))
                         .filter(line -> !line.isEmpty())
                         .collect(Collectors.joining("\n"));
     }
 
-    private static String names(List<VmName> vms) {
-        var some =
-                vms.stream().limit(MOST_NAMES).map(VmName::value).collect(Collectors.joining(", "));
-        return vms.size() <= MOST_NAMES
-                ? some
-                : "%s and %d more".formatted(some, vms.size() - MOST_NAMES);
+    private static String formatNames(List<VmName> vms) {
+        var listedNames =
+                vms.stream().limit(MAX_VM_NAMES).map(VmName::value).collect(Collectors.joining(", "));
+        return vms.size() <= MAX_VM_NAMES
+                ? listedNames
+                : "%s and %d more".formatted(listedNames, vms.size() - MAX_VM_NAMES);
     }
 
-    private static String labelled(String label, String text) {
+    private static String labeled(String label, String text) {
         return text.isEmpty() ? "" : label + ": " + text;
     }
 }

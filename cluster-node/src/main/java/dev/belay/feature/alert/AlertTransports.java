@@ -16,102 +16,102 @@ import java.util.concurrent.TimeUnit;
  * messages.
  *
  * @param command a line for the shell that is run with each message; empty: none
- * @param mail empty: nobody gets any
+ * @param mailer empty: nobody gets any
  */
-record AlertTransports(String command, Webhook webhook, Optional<AlertMail> mail) {
+record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> mailer) {
 
-    static final Duration LIMIT = Duration.ofSeconds(20);
+    static final Duration SEND_TIMEOUT = Duration.ofSeconds(20);
 
-    private static final int MOST_SAID = 500;
-    private static final Duration LAST_WORDS = Duration.ofSeconds(5);
+    private static final int MAX_OUTPUT_BYTES = 500;
+    private static final Duration OUTPUT_DRAIN_TIMEOUT = Duration.ofSeconds(5);
 
-    interface Carriage {
+    interface Sender {
         /** Waits, but not for ever. */
-        Delivery carry(Alert alert) throws IOException, InterruptedException;
+        DeliveryResult send(Alert alert) throws IOException, InterruptedException;
     }
 
     /**
      * One destination; each mail address is its own.
      *
-     * @param trial the same with a time limit for somebody who waits
+     * @param testSender the same with a time limit for somebody who waits
      */
-    record Way(String name, Carriage regular, Carriage trial) {
-        Way(String name, Carriage carriage) {
-            this(name, carriage, carriage);
+    record Destination(String name, Sender sender, Sender testSender) {
+        Destination(String name, Sender sender) {
+            this(name, sender, sender);
         }
 
-        Delivery send(Alert alert) {
-            return delivered(name, regular, alert);
+        DeliveryResult send(Alert alert) {
+            return trySend(name, sender, alert);
         }
 
-        Delivery test(Alert alert) {
-            return delivered(name, trial, alert);
+        DeliveryResult test(Alert alert) {
+            return trySend(name, testSender, alert);
         }
     }
 
-    List<Way> all() {
-        var ways = new ArrayList<Way>();
+    List<Destination> destinations() {
+        var destinations = new ArrayList<Destination>();
         if (!command.isEmpty()) {
-            ways.add(new Way("command", alert -> outcome("command", run(alert))));
+            destinations.add(new Destination("command", alert -> toResult("command", runCommand(alert))));
         }
         if (!webhook.url().isEmpty() && !webhook.isMonitor()) {
-            ways.add(
-                    new Way(
+            destinations.add(
+                    new Destination(
                             "webhook",
                             alert ->
-                                    outcome(
+                                    toResult(
                                             "webhook",
-                                            WebhookClient.send(webhook.message(alert)))));
+                                            WebhookClient.send(webhook.alertPayload(alert)))));
         }
-        mail.ifPresent(server ->
-                server.to()
-                        .forEach(to ->
-                                ways.add(
-                                        new Way(
+        mailer.ifPresent(mailSender ->
+                mailSender.recipients()
+                        .forEach(recipient ->
+                                destinations.add(
+                                        new Destination(
                                                 "mail",
-                                                alert -> server.send(alert, to),
-                                                alert -> server.tryOut(alert, to)))));
-        return ways;
+                                                alert -> mailSender.send(alert, recipient),
+                                                alert -> mailSender.sendTest(alert, recipient)))));
+        return destinations;
     }
 
     /**
-     * @param fault empty: there is none
+     * @param error empty: there is none
      */
-    private static Delivery outcome(String way, String fault) {
-        return fault.isEmpty() ? Delivery.sent(way) : Delivery.failed(way, fault);
+    private static DeliveryResult toResult(String channel, String error) {
+        return error.isEmpty() ? DeliveryResult.sent(channel) : DeliveryResult.failed(channel, error);
     }
 
-    private static Delivery delivered(String name, Carriage carriage, Alert alert) {
+    private static DeliveryResult trySend(String name, Sender sender, Alert alert) {
         try {
-            return carriage.carry(alert);
+            return sender.send(alert);
         } catch (IOException | RuntimeException e) {
-            return Delivery.failed(name, String.valueOf(e));
+            return DeliveryResult.failed(name, String.valueOf(e));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            return Delivery.failed(name, "interrupted");
+            return DeliveryResult.failed(name, "interrupted");
         }
     }
 
     /** What people named VMs and servers is in variables and the input, never in the command. */
-    private String run(Alert alert) throws IOException, InterruptedException {
+    private String runCommand(Alert alert) throws IOException, InterruptedException {
         var variables =
                 Map.of(
                         "BELAY_ALERT", AlertText.title(alert),
-                        "BELAY_ALERT_TEXT", AlertText.plain(alert),
-                        "BELAY_ALERT_OVER", String.valueOf(alert.over()));
+                        "BELAY_ALERT_TEXT", AlertText.body(alert),
+                        "BELAY_ALERT_OVER", String.valueOf(alert.hasEnded()));
         var shell = Tool.of(List.of("sh", "-c", command)).withEnvironment(variables);
-        var running = shell.withInput(AlertText.json(alert)).start();
-        var process = running.process();
-        if (!process.waitFor(LIMIT.toMillis(), TimeUnit.MILLISECONDS)) {
+        var execution = shell.withInput(AlertText.json(alert)).start();
+        var process = execution.process();
+        if (!process.waitFor(SEND_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             process.destroyForcibly();
-            return "timed out after %d s".formatted(LIMIT.toSeconds());
+            return "timed out after %d s".formatted(SEND_TIMEOUT.toSeconds());
         }
         if (process.exitValue() == 0) {
             return "";
         }
-        var output = running.output(LAST_WORDS).getBytes(StandardCharsets.UTF_8);
-        var said = new String(output, 0, Math.min(output.length, MOST_SAID), StandardCharsets.UTF_8);
-        return "exited with status %d. %s".formatted(process.exitValue(), said.strip()).strip();
+        var output = execution.output(OUTPUT_DRAIN_TIMEOUT).getBytes(StandardCharsets.UTF_8);
+        var truncatedOutput = new String(output, 0, Math.min(output.length, MAX_OUTPUT_BYTES), StandardCharsets.UTF_8);
+        return "exited with status %d. %s".formatted(process.exitValue(), truncatedOutput.strip()).strip();
     }
 }

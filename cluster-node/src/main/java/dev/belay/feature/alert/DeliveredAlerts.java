@@ -44,7 +44,7 @@ final class DeliveredAlerts {
                     Thread.ofPlatform().daemon().name("delivered-alerts").factory(),
                     new ThreadPoolExecutor.DiscardOldestPolicy());
 
-    private Optional<List<Alert>> written = Optional.empty();
+    private Optional<List<Alert>> lastWritten = Optional.empty();
 
     DeliveredAlerts(Path dataDir) {
         file = dataDir.resolve("delivered-alerts.json");
@@ -61,12 +61,12 @@ final class DeliveredAlerts {
         }
     }
 
-    void write(List<Alert> content) {
-        if (!written.equals(Optional.of(content))) {
-            written = Optional.of(content);
+    void write(List<Alert> alerts) {
+        if (!lastWritten.equals(Optional.of(alerts))) {
+            lastWritten = Optional.of(alerts);
             writer.execute(() -> {
                 try {
-                    DurableFile.write(file, JSON.writeValueAsString(content));
+                    DurableFile.write(file, JSON.writeValueAsString(alerts));
                 } catch (IOException e) {
                     LOG.warn("cannot write {}: {}", file, e.getMessage());
                 }

@@ -28,9 +28,9 @@ record Webhook(String url, String format) {
     private static final ObjectMapper JSON = Mappers.PLAIN;
 
     /** In bytes of UTF-8; Discord has the lowest limit, 2000 characters. */
-    private static final int MAX_TEXT = 1900;
+    private static final int MAX_TEXT_BYTES = 1900;
 
-    private static final int MAX_TITLE = 240;
+    private static final int MAX_TITLE_BYTES = 240;
 
     /** The first whose pattern matches the URL's host and path is chosen. */
     private enum Receiver {
@@ -50,58 +50,58 @@ record Webhook(String url, String format) {
     }
 
     private Receiver receiver() {
-        var place =
+        var hostAndPath =
                 url.toLowerCase(Locale.ROOT)
                         .replaceFirst("^https?://([^/?#]*@)?", "")
                         .replaceFirst("[?#].*", "")
                         .replaceFirst(":\\d+/", "/");
         return format.equals("auto")
                 ? Stream.of(Receiver.values())
-                        .filter(receiver -> place.matches(receiver.pattern))
+                        .filter(receiver -> hostAndPath.matches(receiver.pattern))
                         .findFirst()
                         .orElseThrow()
                 : Receiver.valueOf(format.toUpperCase(Locale.ROOT).replace('-', '_'));
     }
 
-    /** Whether the receiver wants the overall {@link #state} regularly, instead of messages. */
+    /** Whether the receiver wants the overall {@link #statusPayload} regularly, instead of messages. */
     boolean isMonitor() {
         return !url.isEmpty() && receiver() == Receiver.UPTIME_KUMA;
     }
 
     /** Returns a push for Uptime Kuma, which is down while any alert is open. */
-    Payload state(List<Alert> open) {
+    Payload statusPayload(List<Alert> openAlerts) {
         var text =
-                open.isEmpty()
+                openAlerts.isEmpty()
                         ? "OK"
-                        : open.stream().map(AlertText::title).collect(Collectors.joining("; "));
+                        : openAlerts.stream().map(AlertText::title).collect(Collectors.joining("; "));
         return Payload.get(
                 "%s?status=%s&msg=%s"
                         .formatted(
                                 url.replaceFirst("[?#].*", ""),
-                                open.isEmpty() ? "up" : "down",
-                                URLEncoder.encode(cut(text, MAX_TITLE), StandardCharsets.UTF_8)));
+                                openAlerts.isEmpty() ? "up" : "down",
+                                URLEncoder.encode(truncate(text, MAX_TITLE_BYTES), StandardCharsets.UTF_8)));
     }
 
     /**
      * Returns one message. Guests and users wrote parts of it, so it must not mention anybody or
      * disguise a link.
      */
-    Payload message(Alert alert) throws IOException {
+    Payload alertPayload(Alert alert) throws IOException {
         var title = AlertText.title(alert);
-        var text = cut((title + "\n" + AlertText.plain(alert)).replace("](", "] ("), MAX_TEXT);
+        var text = truncate((title + "\n" + AlertText.body(alert)).replace("](", "] ("), MAX_TEXT_BYTES);
         return switch (receiver()) {
-            case JSON, UPTIME_KUMA -> json(JSON.readTree(AlertText.json(alert)));
+            case JSON, UPTIME_KUMA -> jsonPayload(JSON.readTree(AlertText.json(alert)));
             case SLACK ->
-                    json(
+                    jsonPayload(
                             Map.of(
                                     "text",
                                     text.replace("&", "&amp;")
                                             .replace("<", "&lt;")
                                             .replace(">", "&gt;")));
             case DISCORD ->
-                    json(Map.of("content", text, "allowed_mentions", Map.of("parse", List.of())));
-            case GOOGLE_CHAT -> json(Map.of("text", text.replace('<', '‹').replace('>', '›')));
-            case TEAMS -> json(card(alert, text));
+                    jsonPayload(Map.of("content", text, "allowed_mentions", Map.of("parse", List.of())));
+            case GOOGLE_CHAT -> jsonPayload(Map.of("text", text.replace('<', '‹').replace('>', '›')));
+            case TEAMS -> jsonPayload(teamsCard(alert, text));
             case NTFY ->
                     new Payload(
                             url,
@@ -109,16 +109,16 @@ record Webhook(String url, String format) {
                                     "Content-Type",
                                     "text/plain; charset=UTF-8",
                                     "Title",
-                                    cut(title, MAX_TITLE).replaceAll("[^ -~]", "?"),
+                                    truncate(title, MAX_TITLE_BYTES).replaceAll("[^ -~]", "?"),
                                     "Priority",
-                                    !alert.over() && alert.concern().needsSomebody()
+                                    !alert.hasEnded() && alert.concern().needsAttention()
                                             ? "high"
                                             : "default"),
-                            cut(AlertText.plain(alert), MAX_TEXT));
+                            truncate(AlertText.body(alert), MAX_TEXT_BYTES));
         };
     }
 
-    private ObjectNode card(Alert alert, String text) throws IOException {
+    private ObjectNode teamsCard(Alert alert, String text) throws IOException {
         // Custom flows live at the same URLs, and may read the fields that 0.2.0 sent.
         var message =
                 format.equals("auto")
@@ -145,14 +145,14 @@ record Webhook(String url, String format) {
         return message;
     }
 
-    private Payload json(Object body) throws IOException {
+    private Payload jsonPayload(Object body) throws IOException {
         return new Payload(
                 url, Map.of("Content-Type", "application/json"), JSON.writeValueAsString(body));
     }
 
-    private static String cut(String text, int bytes) {
-        var rest = CharBuffer.wrap(text);
-        StandardCharsets.UTF_8.newEncoder().encode(rest, ByteBuffer.allocate(bytes), true);
-        return rest.hasRemaining() ? text.substring(0, rest.position()) + "…" : text;
+    private static String truncate(String text, int maxBytes) {
+        var input = CharBuffer.wrap(text);
+        StandardCharsets.UTF_8.newEncoder().encode(input, ByteBuffer.allocate(maxBytes), true);
+        return input.hasRemaining() ? text.substring(0, input.position()) + "…" : text;
     }
 }

@@ -1,6 +1,6 @@
 package dev.belay.feature.alert;
 
-import dev.belay.tls.Trust;
+import dev.belay.tls.ClientTls;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URI;
@@ -28,12 +28,12 @@ import javax.net.ssl.SSLException;
  */
 final class WebhookClient {
 
-    private static final int MAX_ANSWER = 2000;
+    private static final int MAX_RESPONSE_BYTES = 2000;
 
     /** Shorter parts of a URL are no secrets, and may be ordinary words of the answer. */
-    private static final int MIN_SECRET = 10;
+    private static final int MIN_SECRET_LENGTH = 10;
 
-    private static final Pattern LOGIN = Pattern.compile("^(https?://)([^/?#]*)@");
+    private static final Pattern USER_INFO = Pattern.compile("^(https?://)([^/?#]*)@");
 
     private WebhookClient() {}
 
@@ -54,32 +54,32 @@ final class WebhookClient {
         var call = new FutureTask<>(() -> exchange(payload));
         Thread.ofPlatform().daemon().name("web-call").start(call);
         try {
-            return redacted(
-                    call.get(AlertTransports.LIMIT.toMillis(), TimeUnit.MILLISECONDS),
+            return redact(
+                    call.get(AlertTransports.SEND_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS),
                     payload.url());
         } catch (ExecutionException e) {
-            return redacted(explain(Objects.requireNonNullElse(e.getCause(), e)), payload.url());
+            return redact(describeFailure(Objects.requireNonNullElse(e.getCause(), e)), payload.url());
         } catch (TimeoutException _) {
-            return "timed out after %d s".formatted(AlertTransports.LIMIT.toSeconds());
+            return "timed out after %d s".formatted(AlertTransports.SEND_TIMEOUT.toSeconds());
         } finally {
             call.cancel(true);
         }
     }
 
     private static String exchange(Payload payload) throws IOException, InterruptedException {
-        var login = LOGIN.matcher(payload.url());
+        var userInfo = USER_INFO.matcher(payload.url());
         var request = HttpRequest.newBuilder().header("User-Agent", "Belay");
-        if (login.find()) {
-            var text =
-                    URLDecoder.decode(login.group(2).replace("+", "%2B"), StandardCharsets.UTF_8)
-                            + (login.group(2).contains(":") ? "" : ":");
+        if (userInfo.find()) {
+            var credentials =
+                    URLDecoder.decode(userInfo.group(2).replace("+", "%2B"), StandardCharsets.UTF_8)
+                            + (userInfo.group(2).contains(":") ? "" : ":");
             request.header(
                     "Authorization",
                     "Basic "
                             + Base64.getEncoder()
-                                    .encodeToString(text.getBytes(StandardCharsets.UTF_8)));
+                                    .encodeToString(credentials.getBytes(StandardCharsets.UTF_8)));
         }
-        request.uri(URI.create(login.replaceFirst("$1")));
+        request.uri(URI.create(userInfo.replaceFirst("$1")));
         payload.headers().forEach(request::header);
         if (!payload.body().isEmpty()) {
             request.POST(BodyPublishers.ofString(payload.body()));
@@ -88,7 +88,7 @@ final class WebhookClient {
         var client =
                 HttpClient.newBuilder()
                         .version(HttpClient.Version.HTTP_1_1)
-                        .sslContext(Trust.ofThisMachine())
+                        .sslContext(ClientTls.systemDefault())
                         .followRedirects(
                                 payload.body().isEmpty()
                                         ? HttpClient.Redirect.NORMAL
@@ -101,18 +101,18 @@ final class WebhookClient {
                     return "";
                 }
                 var location = response.headers().firstValue("Location");
-                var said =
+                var detail =
                         location.isPresent()
                                 ? "use the redirect target instead: " + location.get()
-                                : new String(body.readNBytes(MAX_ANSWER), StandardCharsets.UTF_8);
-                return "HTTP status " + response.statusCode() + (said.isBlank() ? "" : ": " + said);
+                                : new String(body.readNBytes(MAX_RESPONSE_BYTES), StandardCharsets.UTF_8);
+                return "HTTP status " + response.statusCode() + (detail.isBlank() ? "" : ": " + detail);
             }
         } finally {
             client.shutdownNow();
         }
     }
 
-    private static String explain(Throwable failure) {
+    private static String describeFailure(Throwable failure) {
         for (var cause = failure; cause != null; cause = cause.getCause()) {
             if (cause instanceof CertPathBuilderException) {
                 return "the TLS certificate is not trusted. Copy the CA certificate to /usr/local/share/ca-certificates and run update-ca-certificates";
@@ -131,11 +131,11 @@ final class WebhookClient {
     }
 
     /** Viewers can read the result in the status, and error pages often repeat the URL. */
-    private static String redacted(String text, String url) {
-        var shown = text;
+    private static String redact(String text, String url) {
+        var result = text;
         for (var part : url.replaceFirst("^https?://[^/?#]*", "").split("[/?&=]", -1)) {
-            shown = part.length() < MIN_SECRET ? shown : shown.replace(part, "…");
+            result = part.length() < MIN_SECRET_LENGTH ? result : result.replace(part, "…");
         }
-        return AlertText.line(shown);
+        return AlertText.toSingleLine(result);
     }
 }

@@ -1,16 +1,17 @@
 package dev.belay.feature.backup;
 
+import dev.belay.model.WireName;
 import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.BackupOwner;
 import dev.belay.decision.backup.SnapshotRecord;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ListedBackup;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.server.ServerDesk;
+import dev.belay.server.ServerQueryHandler;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -22,7 +23,7 @@ import java.util.stream.Collectors;
 
 /** Lists a VM's backups and snapshots: what the servers find, and what the cluster log expects. */
 public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
-    static final int SINCE = 3;
+    static final int MIN_CLUSTER_VERSION = 3;
 
     /** The question has to fit into one message. */
     private static final int MAX_VM_IDS = 1000;
@@ -43,80 +44,80 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
      *
      * @param name a snapshot's name, or a backup's directory name
      * @param servers those that can read it
-     * @param detaches the VM's disks that it does not contain
+     * @param missingDisks the VM's disks that it does not contain
      */
     public record BackupView(
             String name,
             boolean snapshot,
             String series,
             String created,
-            String folder,
+            @WireName("folder") String directory,
             List<ServerName> servers,
             long bytes,
             Optional<String> parent,
             Optional<String> problem,
             State state,
             String vmId,
-            List<String> detaches) {
-        boolean isCalled(String text) {
-            return name.equals(text)
-                    || (!folder.isEmpty() && text.replaceFirst("/$", "").equals(folder));
+            @WireName("detaches") List<String> missingDisks) {
+        boolean matches(String nameOrPath) {
+            return name.equals(nameOrPath)
+                    || (!directory.isEmpty() && nameOrPath.replaceFirst("/$", "").equals(directory));
         }
     }
 
     /** Lists them, newest first. */
-    List<BackupView> of(BackupOwner owner) {
-        return merge(owner, ask(owner));
+    List<BackupView> list(BackupOwner owner) {
+        return merge(owner, queryServers(owner));
     }
 
-    Map<ServerName, ServerDesk.BackupsListed> ask(BackupOwner owner) {
+    Map<ServerName, ServerQueryHandler.BackupsListed> queryServers(BackupOwner owner) {
         // Servers up to 0.3.0 accept a single ID.
         var ids =
                 owner.vmIds().reversed().stream()
-                        .limit(reader.version() < SnapshotRecord.SINCE ? 1 : MAX_VM_IDS)
+                        .limit(reader.version() < SnapshotRecord.MIN_CLUSTER_VERSION ? 1 : MAX_VM_IDS)
                         .collect(Collectors.joining(" "));
         return owner.targets().isEmpty()
                 ? Map.of()
                 : Handlers.await(
                         servers.askAll(replyTo ->
-                                new ServerDesk.ListBackups(
+                                new ServerQueryHandler.ListBackups(
                                         owner.vm(), ids, owner.targets(), replyTo)));
     }
 
-    List<BackupView> merge(BackupOwner owner, Map<ServerName, ServerDesk.BackupsListed> answers) {
-        var found = new HashMap<ListedBackup, List<ServerName>>();
-        answers.forEach((server, answer) -> {
-            for (var backup : answer.backups()) {
-                found.computeIfAbsent(backup, _ -> new ArrayList<>()).add(server);
+    List<BackupView> merge(BackupOwner owner, Map<ServerName, ServerQueryHandler.BackupsListed> replies) {
+        var serversByBackup = new HashMap<ListedBackup, List<ServerName>>();
+        replies.forEach((server, reply) -> {
+            for (var backup : reply.backups()) {
+                serversByBackup.computeIfAbsent(backup, _ -> new ArrayList<>()).add(server);
             }
         });
-        var all = new ArrayList<BackupView>();
-        found.forEach((backup, readers) -> all.add(view(owner, backup, readers)));
+        var views = new ArrayList<BackupView>();
+        serversByBackup.forEach((backup, serversWithAccess) -> views.add(view(owner, backup, serversWithAccess)));
         for (var record : owner.snapshots()) {
-            if (found.keySet().stream().noneMatch(backup -> describes(record, backup))) {
-                all.add(view(owner, record, state(record, answers.keySet())));
+            if (serversByBackup.keySet().stream().noneMatch(backup -> refersTo(record, backup))) {
+                views.add(view(owner, record, stateWhenNotFound(record, replies.keySet())));
             }
         }
-        all.sort(
+        views.sort(
                 Comparator.comparing(BackupView::created)
                         .reversed()
                         .thenComparing(backup -> backup.problem().isPresent()));
-        return all;
+        return views;
     }
 
     /** A snapshot may be complete although its node could not record that. */
-    private static boolean describes(SnapshotRecord record, ListedBackup backup) {
+    private static boolean refersTo(SnapshotRecord record, ListedBackup backup) {
         return backup.snapshot().equals(Optional.of(record.name()))
-                && (record.folder().isEmpty() || record.folder().endsWith("/" + backup.name()));
+                && (record.directory().isEmpty() || record.directory().endsWith("/" + backup.name()));
     }
 
-    private State state(SnapshotRecord record, Set<ServerName> answered) {
-        if (record.folder().isEmpty()) {
+    private State stateWhenNotFound(SnapshotRecord record, Set<ServerName> respondingServers) {
+        if (record.directory().isEmpty()) {
             return record.failed() ? State.FAILED : State.SAVING;
         }
         boolean isMember =
                 reader.nodes().stream().anyMatch(node -> node.name().equals(record.node()));
-        return isMember && !answered.contains(record.node()) ? State.UNAVAILABLE : State.MISSING;
+        return isMember && !respondingServers.contains(record.node()) ? State.UNAVAILABLE : State.MISSING;
     }
 
     private static BackupView view(BackupOwner owner, SnapshotRecord record, State state) {
@@ -127,15 +128,15 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
                             "It is on server %s, which is not responding".formatted(record.node());
                     case MISSING ->
                             "%s was not found on server %s"
-                                    .formatted(record.folder(), record.node());
+                                    .formatted(record.directory(), record.node());
                     case FAILED, SAVED -> record.error();
                 };
         return new BackupView(
                 record.name(),
                 true,
-                BackupOptions.SNAPSHOTS,
+                BackupOptions.SNAPSHOT_SERIES,
                 record.created().toString(),
-                record.folder(),
+                record.directory(),
                 List.of(),
                 0,
                 Optional.empty(),
@@ -152,7 +153,7 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
                 backup.snapshot().isPresent(),
                 backup.series(),
                 backup.created(),
-                backup.folder(),
+                backup.directory(),
                 servers.stream().sorted(Comparator.comparing(ServerName::value)).toList(),
                 backup.bytes(),
                 backup.parent(),
@@ -164,26 +165,26 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
 
     /** Finds one by its name or path. Fails with a problem unless exactly one matches. */
     BackupView find(BackupOwner owner, String name) {
-        return select(owner.vm(), of(owner), name);
+        return select(owner.vm(), list(owner), name);
     }
 
-    static BackupView select(VmName vm, List<BackupView> all, String name) {
-        var matches = all.stream().filter(backup -> backup.isCalled(name)).toList();
+    static BackupView select(VmName vm, List<BackupView> views, String name) {
+        var matches = views.stream().filter(backup -> backup.matches(name)).toList();
         if (matches.isEmpty()) {
             throw SnapshotResource.conflict(
                     "VM '%s' has no snapshot or backup '%s' on a server that is up."
-                            .formatted(vm, Query.shown(name)),
+                            .formatted(vm, QueryParameters.toDisplayText(name)),
                     "List them: belay vm backups " + vm);
         }
         var choices =
                 matches.stream()
-                        .map(backup -> "%s (%s)".formatted(backup.folder(), backup.created()))
+                        .map(backup -> "%s (%s)".formatted(backup.directory(), backup.created()))
                         .distinct()
                         .toList();
         if (choices.size() > 1) {
             throw SnapshotResource.conflict(
                     "VM '%s' has %d snapshots or backups named '%s'."
-                            .formatted(vm, choices.size(), Query.shown(name)),
+                            .formatted(vm, choices.size(), QueryParameters.toDisplayText(name)),
                     "Specify the directory instead: " + String.join(", ", choices));
         }
         return matches.getFirst();

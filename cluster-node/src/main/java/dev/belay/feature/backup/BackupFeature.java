@@ -6,7 +6,7 @@ import dev.belay.feature.NodeContext;
 import dev.belay.feature.vm.BackupPins;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
-import dev.belay.http.Tasks;
+import dev.belay.http.TaskRegistry;
 import dev.belay.os.PeriodicTask;
 import java.time.Clock;
 import java.util.List;
@@ -24,11 +24,11 @@ public final class BackupFeature {
                         node.servers(),
                         node.model().backupHistory(),
                         node.system());
-        var daily =
-                new DailyBackups(
+        var scheduler =
+                new BackupScheduler(
                         node.reader(),
                         node.entities(),
-                        tracked(starter, node.tasks()),
+                        withTaskTracking(starter, node.tasks()),
                         node.journal()::isLeader,
                         node.system(),
                         Clock.systemUTC());
@@ -39,35 +39,35 @@ public final class BackupFeature {
                         node.entities(),
                         history.owners(),
                         node.settings().self().name());
-        var guard = new ClusterRemovalGuard(node.reader(), node.entities());
-        node.hypervisor().ifPresent(server -> server.backups().guardWith(guard));
+        var removalGuard = new ClusterRemovalGuard(node.reader(), node.entities());
+        node.hypervisor().ifPresent(server -> server.backups().setRemovalGuard(removalGuard));
         return new Feature(
                 api -> resources(api, starter, history, recorder),
-                new PeriodicTask("daily-backups", "run scheduled backups", daily::look),
+                new PeriodicTask("daily-backups", "run scheduled backups", scheduler::poll),
                 new BackupReconciler(node, recorder).task());
     }
 
-    private static Backups tracked(Backups backups, Tasks tasks) {
-        return (vm, order, options) -> {
+    private static BackupService withTaskTracking(BackupService backups, TaskRegistry tasks) {
+        return (vm, parameters, options) -> {
             var name = vm.vm().spec().name();
             var title = "Scheduled backup of " + name;
-            return backups.start(vm, order, options)
-                    .thenApply(begun ->
-                            begun.map(lines ->
-                                    tasks.track("backUpVm", title, Optional.of(name), lines)));
+            return backups.start(vm, parameters, options)
+                    .thenApply(startReply ->
+                            startReply.map(progress ->
+                                    tasks.track("backUpVm", title, Optional.of(name), progress)));
         };
     }
 
     public static List<Resource> resources(
-            ApiContext api, Backups backups, BackupHistory history, SnapshotRecorder recorder) {
-        var starting = new BackupResource(api, backups);
+            ApiContext api, BackupService backups, BackupHistory history, SnapshotRecorder recorder) {
+        var backupResource = new BackupResource(api, backups);
         var catalog = new BackupCatalog(api.reader(), api.servers());
-        var snapshots = new SnapshotResource(api, starting, catalog, history.owners(), recorder);
+        var snapshotResource = new SnapshotResource(api, backupResource, catalog, history.owners(), recorder);
         return List.of(
-                starting,
+                backupResource,
                 new BackupPlanResource(api, history.owners()),
                 new BackupPinResource(new BackupPins(api)),
-                snapshots,
-                new RestoreResource(api, snapshots, history));
+                snapshotResource,
+                new RestoreResource(api, snapshotResource, history));
     }
 }

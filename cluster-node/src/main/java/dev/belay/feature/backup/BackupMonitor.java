@@ -1,8 +1,8 @@
 package dev.belay.feature.backup;
 
-import dev.belay.decision.backup.BackupPlan.BackupTry;
+import dev.belay.decision.backup.BackupPlan.BackupAttempt;
 import dev.belay.entity.Reply;
-import dev.belay.job.Progress;
+import dev.belay.job.ProgressLine;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
@@ -22,53 +22,53 @@ import org.apache.pekko.stream.javadsl.Source;
 /** Listens to one backup until its end, as the command does for a person. Blocks. */
 final class BackupMonitor {
     /** A target that hangs would hold up the backups of all other VMs. */
-    static final Duration STANDS_STILL = Duration.ofHours(1);
+    static final Duration STALL_TIMEOUT = Duration.ofHours(1);
 
-    private static final Duration LOOK = Duration.ofSeconds(1);
+    private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
     /** The journal keeps a remark for ever. */
-    private static final int LONGEST_REMARK = 400;
+    private static final int MAX_MESSAGE_LENGTH = 400;
 
     private final ActorSystem<?> system;
     private final Clock clock;
-    private final Instant began;
-    private final BooleanSupplier isWanted;
+    private final Instant startedAt;
+    private final BooleanSupplier shouldContinue;
 
-    private final Set<String> remarks = new LinkedHashSet<>();
-    private int percent = -1;
-    private Instant advanced;
+    private final Set<String> notes = new LinkedHashSet<>();
+    private int lastPercent = -1;
+    private Instant lastProgressAt;
 
     /**
-     * @param isWanted is asked each second; once it says no, the backup is broken off
+     * @param shouldContinue is asked each second; once it says no, the backup is broken off
      */
-    BackupMonitor(ActorSystem<?> system, Clock clock, Instant began, BooleanSupplier isWanted) {
+    BackupMonitor(ActorSystem<?> system, Clock clock, Instant startedAt, BooleanSupplier shouldContinue) {
         this.system = system;
         this.clock = clock;
-        this.began = began;
-        this.isWanted = isWanted;
-        this.advanced = began;
+        this.startedAt = startedAt;
+        this.shouldContinue = shouldContinue;
+        this.lastProgressAt = startedAt;
     }
 
     /**
      * Tells what came of the backup; empty: it was not wanted any more.
      *
-     * @param begins fails by itself if nobody answers
+     * @param startReply fails by itself if nobody answers
      */
-    Optional<BackupTry> follow(CompletionStage<Reply<Source<Progress, ?>>> begins)
+    Optional<BackupAttempt> awaitResult(CompletionStage<Reply<Source<ProgressLine, ?>>> startReply)
             throws InterruptedException {
         try {
-            return switch (begins.toCompletableFuture().get()) {
-                case Reply.Refused<Source<Progress, ?>>(_, var why) -> failed(why);
-                case Reply.Done<Source<Progress, ?>>(var news) -> listen(news);
+            return switch (startReply.toCompletableFuture().get()) {
+                case Reply.Refused<Source<ProgressLine, ?>>(_, var reason) -> failure(reason);
+                case Reply.Done<Source<ProgressLine, ?>>(var progress) -> consume(progress);
             };
         } catch (ExecutionException e) {
-            return failed("The server running the backup stopped responding");
+            return failure("The server running the backup stopped responding");
         }
     }
 
-    private Optional<BackupTry> listen(Source<Progress, ?> news)
+    private Optional<BackupAttempt> consume(Source<ProgressLine, ?> progress)
             throws InterruptedException, ExecutionException {
-        var lines = news.runWith(Sink.queue(), system);
+        var lines = progress.runWith(Sink.queue(), system);
         try {
             return read(lines);
         } finally {
@@ -76,23 +76,23 @@ final class BackupMonitor {
         }
     }
 
-    private Optional<BackupTry> read(SinkQueueWithCancel<Progress> lines)
+    private Optional<BackupAttempt> read(SinkQueueWithCancel<ProgressLine> lines)
             throws InterruptedException, ExecutionException {
-        var next = lines.pull().toCompletableFuture();
-        while (isWanted.getAsBoolean()) {
+        var nextLine = lines.pull().toCompletableFuture();
+        while (shouldContinue.getAsBoolean()) {
             try {
-                var line = next.get(LOOK.toMillis(), TimeUnit.MILLISECONDS);
-                var end =
+                var line = nextLine.get(POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+                var result =
                         line.isEmpty()
-                                ? failed("Lost the connection to the server running the backup")
-                                : heard(line.get());
-                if (end.isPresent()) {
-                    return end;
+                                ? failure("Lost the connection to the server running the backup")
+                                : onProgress(line.get());
+                if (result.isPresent()) {
+                    return result;
                 }
-                next = lines.pull().toCompletableFuture();
+                nextLine = lines.pull().toCompletableFuture();
             } catch (TimeoutException _) {
-                if (clock.instant().isAfter(advanced.plus(STANDS_STILL))) {
-                    return failed(
+                if (clock.instant().isAfter(lastProgressAt.plus(STALL_TIMEOUT))) {
+                    return failure(
                             "No progress for an hour. Check that the backup directory is writable");
                 }
             }
@@ -101,35 +101,35 @@ final class BackupMonitor {
     }
 
     /** Returns empty while the backup continues. */
-    private Optional<BackupTry> heard(Progress line) {
+    private Optional<BackupAttempt> onProgress(ProgressLine line) {
         if (line.error().isPresent()) {
-            return failed(line.error().get());
+            return failure(line.error().get());
         }
-        line.warning().ifPresent(remarks::add);
-        if (!line.removed().isEmpty()) {
-            remarks.add("removed " + String.join(", ", line.removed()));
+        line.warning().ifPresent(notes::add);
+        if (!line.removedBackups().isEmpty()) {
+            notes.add("removed " + String.join(", ", line.removedBackups()));
         }
         // A server that reports bytes detects a stall itself. One percent may take hours.
-        if (line.percent() > percent || line.bytes().isPresent() || line.waitingFor().isPresent()) {
-            percent = line.percent();
-            advanced = clock.instant();
+        if (line.percent() > lastPercent || line.bytes().isPresent() || line.waitingFor().isPresent()) {
+            lastPercent = line.percent();
+            lastProgressAt = clock.instant();
         }
-        var details = remarks.isEmpty() ? "" : ": " + String.join("; ", remarks);
+        var details = notes.isEmpty() ? "" : ": " + String.join("; ", notes);
         return line.done()
-                ? ended(Optional.of(line.folder()), "On " + line.server() + details)
+                ? result(Optional.of(line.backupDirectory()), "On " + line.server() + details)
                 : Optional.empty();
     }
 
-    private Optional<BackupTry> failed(String why) {
-        return ended(Optional.empty(), why);
+    private Optional<BackupAttempt> failure(String reason) {
+        return result(Optional.empty(), reason);
     }
 
-    private Optional<BackupTry> ended(Optional<String> folder, String remark) {
+    private Optional<BackupAttempt> result(Optional<String> directory, String message) {
         return Optional.of(
-                new BackupTry(
-                        began,
+                new BackupAttempt(
+                        startedAt,
                         clock.instant(),
-                        folder,
-                        remark.substring(0, Math.min(remark.length(), LONGEST_REMARK))));
+                        directory,
+                        message.substring(0, Math.min(message.length(), MAX_MESSAGE_LENGTH))));
     }
 }

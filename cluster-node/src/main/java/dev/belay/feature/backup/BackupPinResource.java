@@ -4,7 +4,7 @@ import dev.belay.feature.vm.BackupPins;
 import dev.belay.http.Caller;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
@@ -19,32 +19,32 @@ record BackupPinResource(BackupPins pins) implements Resource {
     }
 
     private HttpResponse pin(String name, HttpRequest request) {
-        var query = Query.of(request, "folder");
-        var id = id(name, request);
-        var folder = query.text("folder").orElse("").replaceFirst("/$", "");
-        if (!folder.matches("/\\P{Cntrl}{1,1100}")) {
+        var query = QueryParameters.of(request, "folder");
+        var id = authorizedPinId(name, request);
+        var directory = query.text("folder").orElse("").replaceFirst("/$", "");
+        if (!directory.matches("/\\P{Cntrl}{1,1100}")) {
             throw new ProblemException(
                     Problem.Code.INVALID_PARAMETER,
                     "Parameter 'folder' must be the absolute path of a backup.",
                     "For example: ?folder=/backup/web-20261223-031500");
         }
-        pins.pin(id, folder);
+        pins.pin(id, directory);
         return HttpResponse.create().withStatus(204);
     }
 
     private HttpResponse unpin(String name, HttpRequest request) {
-        Query.of(request);
-        pins.unpin(id(name, request));
+        QueryParameters.of(request);
+        pins.unpin(authorizedPinId(name, request));
         return HttpResponse.create().withStatus(204);
     }
 
     /** The prefix keeps clients from releasing the locks of nodes. */
-    private static String id(String name, HttpRequest request) {
-        BackupResource.mustBeForAllVms(Caller.of(request));
+    private static String authorizedPinId(String name, HttpRequest request) {
+        BackupResource.requireAccessToAllVms(Caller.of(request));
         if (!name.matches("[A-Za-z0-9-]{1,60}")) {
             throw new ProblemException(
                     Problem.Code.INVALID_PARAMETER,
-                    "Invalid pin name '%s'.".formatted(Query.shown(name)),
+                    "Invalid pin name '%s'.".formatted(QueryParameters.toDisplayText(name)),
                     "Use 1 to 60 letters, digits or '-', such as a UUID.");
         }
         return "client-" + name;

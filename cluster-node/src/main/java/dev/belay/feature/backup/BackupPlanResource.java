@@ -1,28 +1,29 @@
 package dev.belay.feature.backup;
 
+import dev.belay.model.WireName;
 import dev.belay.cluster.BackupOwners;
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.backup.BackupOrder;
+import dev.belay.decision.backup.BackupParameters;
 import dev.belay.decision.backup.BackupPlan;
-import dev.belay.decision.backup.BackupPlan.BackupTry;
-import dev.belay.decision.backup.BackupPlan.Daily;
+import dev.belay.decision.backup.BackupPlan.BackupAttempt;
+import dev.belay.decision.backup.BackupPlan.DailySchedule;
 import dev.belay.decision.backup.BackupPlanInput.PlanBackups;
 import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.feature.vm.VmResource;
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Carrier;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.input.Amounts;
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import dev.belay.model.VmName;
 import java.time.Instant;
 import java.util.List;
@@ -33,63 +34,63 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /backups} and {@code /vms/{name}/backup/plan}: the backups that Belay makes by itself. */
 public record BackupPlanResource(ApiContext api, BackupOwners owners) implements Resource {
-    private static final int LONGEST_FOLDER = 200;
-    private static final String USUAL_TIME = "03:00";
+    private static final int MAX_DIRECTORY_LENGTH = 200;
+    private static final String DEFAULT_TIME = "03:00";
 
     /** What the API shows of a plan. */
     public record BackupPlanView(
             VmName vm,
-            String to,
+            @WireName("to") String directory,
             Optional<Integer> keep,
-            String at,
+            @WireName("at") String timeOfDay,
             String zone,
-            Instant next,
-            Optional<BackupTry> saved,
-            Optional<BackupTry> failed) {
+            @WireName("next") Instant nextAttemptAt,
+            @WireName("saved") Optional<BackupAttempt> lastSuccess,
+            @WireName("failed") Optional<BackupAttempt> lastFailure) {
         static BackupPlanView of(BackupPlan plan, Instant now) {
-            var daily = plan.daily();
+            var schedule = plan.schedule();
             return new BackupPlanView(
                     plan.vm(),
-                    daily.folder(),
-                    Optional.of(daily.keep()).filter(keep -> keep > 0),
-                    "%02d:%02d".formatted(daily.hour(), daily.minute()),
-                    daily.zone(),
-                    plan.next(now),
-                    plan.saved(),
-                    plan.failed());
+                    schedule.directory(),
+                    Optional.of(schedule.keep()).filter(keep -> keep > 0),
+                    "%02d:%02d".formatted(schedule.hour(), schedule.minute()),
+                    schedule.zone(),
+                    plan.nextAttemptAt(now),
+                    plan.lastSuccess(),
+                    plan.lastFailure());
         }
     }
 
     @Override
     public void register(RouteTable routes) {
         routes.on("listBackupPlans", this::list);
-        routes.onNamed("planBackups", this::plan);
-        routes.onNamed("endBackups", this::end);
+        routes.onNamed("planBackups", this::setPlan);
+        routes.onNamed("endBackups", this::removePlan);
     }
 
     private HttpResponse list(HttpRequest request) {
-        Query.of(request);
-        return api.show(views(api.state(Singletons.BACKUPS), Caller.of(request)));
+        QueryParameters.of(request);
+        return api.respondWith(views(api.state(Singletons.BACKUPS), Caller.of(request)));
     }
 
-    private HttpResponse plan(String name, HttpRequest request) {
-        var caller = operator(request);
-        var daily =
+    private HttpResponse setPlan(String name, HttpRequest request) {
+        var caller = authorize(request);
+        var schedule =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
                         "to, keep, at and zone",
-                        BackupPlanResource::daily);
-        var vm = VmResource.name(name);
-        mustBeSavable(VmResource.find(api, vm));
-        return carry(caller, new PlanBackups(vm, Optional.of(daily)));
+                        BackupPlanResource::parseSchedule);
+        var vm = VmResource.parseName(name);
+        requireBackupSupport(VmResource.find(api, vm));
+        return submit(caller, new PlanBackups(vm, Optional.of(schedule)));
     }
 
-    private static void mustBeSavable(Present vm) {
-        BackupOrder.refusal(vm.vm().spec())
-                .ifPresent(why -> {
+    private static void requireBackupSupport(Present vm) {
+        BackupParameters.unsupportedReason(vm.vm().spec())
+                .ifPresent(reason -> {
                     throw new ProblemException(
                             Problem.Code.CONFLICT,
-                            why + " Nothing was changed.",
+                            reason + " Nothing was changed.",
                             "Backups require mirrored disks.");
                 });
     }
@@ -97,69 +98,69 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
     /**
      * The plan of a deleted VM can be ended, too. A name without plan or VM may be a typing error.
      */
-    private HttpResponse end(String name, HttpRequest request) {
-        var caller = operator(request);
-        var vm = VmResource.name(name);
-        var wish = new PlanBackups(vm, Optional.empty());
-        if (api.state(Singletons.BACKUPS).of(vm).isEmpty()) {
+    private HttpResponse removePlan(String name, HttpRequest request) {
+        var caller = authorize(request);
+        var vm = VmResource.parseName(name);
+        var command = new PlanBackups(vm, Optional.empty());
+        if (api.state(Singletons.BACKUPS).find(vm).isEmpty()) {
             VmResource.find(api, vm);
         }
-        return carry(caller, wish);
+        return submit(caller, command);
     }
 
-    private static Caller operator(HttpRequest request) {
-        Query.of(request);
+    private static Caller authorize(HttpRequest request) {
+        QueryParameters.of(request);
         var caller = Caller.of(request);
-        BackupResource.mustBeForAllVms(caller);
+        BackupResource.requireAccessToAllVms(caller);
         return caller;
     }
 
-    private static Daily daily(Fields fields) {
-        var form = "the absolute path of a directory on the VM's servers, like /backup";
-        var to =
+    private static DailySchedule parseSchedule(FieldReader fields) {
+        var expectedFormat = "the absolute path of a directory on the VM's servers, like /backup";
+        var directory =
                 fields.required(
                         "to",
-                        fields.text("to", LONGEST_FOLDER, form, text -> text.startsWith("/")),
-                        form);
-        int keep = fields.number("keep", 1, BackupResource.MOST_KEPT, Optional.of(0));
-        var at =
+                        fields.text("to", MAX_DIRECTORY_LENGTH, expectedFormat, text -> text.startsWith("/")),
+                        expectedFormat);
+        int keep = fields.number("keep", 1, BackupResource.MAX_KEEP, Optional.of(0));
+        var hourAndMinute =
                 fields.text(
                                 "at",
-                                Amounts.MOST_ZONE,
+                                Amounts.MAX_TIME_ZONE_LENGTH,
                                 "a time of day like 03:00",
-                                text -> text.matches(Amounts.TIME_OF_DAY))
-                        .orElse(USUAL_TIME)
+                                text -> text.matches(Amounts.TIME_OF_DAY_REGEX))
+                        .orElse(DEFAULT_TIME)
                         .split(":", -1);
-        return new Daily(
-                to,
+        return new DailySchedule(
+                directory,
                 keep,
-                Integer.parseInt(at[0]),
-                Integer.parseInt(at[1]),
-                fields.text("zone", Amounts.MOST_ZONE).orElse("UTC"));
+                Integer.parseInt(hourAndMinute[0]),
+                Integer.parseInt(hourAndMinute[1]),
+                fields.text("zone", Amounts.MAX_TIME_ZONE_LENGTH).orElse("UTC"));
     }
 
-    private HttpResponse carry(Caller caller, PlanBackups wish) {
+    private HttpResponse submit(Caller caller, PlanBackups command) {
         var plans =
-                api.carrier()
-                        .carry(
-                                Carrier.Wish.idempotent(
-                                        "set backup schedule for " + wish.vm(), "/api/v1/backups"),
+                api.replyAwaiter()
+                        .await(
+                                ReplyAwaiter.RequestInfo.idempotent(
+                                        "set backup schedule for " + command.vm(), "/api/v1/backups"),
                                 api.entities()
                                         .request(
                                                 Singletons.BACKUPS,
-                                                wish,
-                                                Optional.of(caller.asks(wish))),
-                                Carrier.byReason(Code.CONFLICT, "Nothing was changed."));
-        return Answers.json(200, views(plans, caller));
+                                                command,
+                                                Optional.of(caller.auditEvent(command))),
+                                ReplyAwaiter.mapByReason(Code.CONFLICT, "Nothing was changed."));
+        return Responses.json(200, views(plans, caller));
     }
 
     private List<BackupPlanView> views(BackupPlans plans, Caller caller) {
         var now = Instant.now();
-        return plans.all().stream()
-                .filter(plan -> caller.mayAskFor(plan.vm()))
+        return plans.plans().stream()
+                .filter(plan -> caller.canAccess(plan.vm()))
                 .map(plan ->
                         owners.hasInheritedSchedule(plan.vm())
-                                ? BackupPlan.of(plan.vm(), plan.daily(), plan.since())
+                                ? BackupPlan.of(plan.vm(), plan.schedule(), plan.createdAt())
                                 : plan)
                 .map(plan -> BackupPlanView.of(plan, now))
                 .toList();

@@ -8,7 +8,7 @@ import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.feature.NodeContext;
 import dev.belay.os.PeriodicTask;
 import dev.belay.os.TimeMark;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.Instant;
@@ -19,8 +19,8 @@ import java.util.UUID;
 
 /** Corrects the cluster's records of snapshots and schedules in the background. Blocks. */
 final class BackupReconciler {
-    private static final Duration INTERVAL = Duration.ofSeconds(3);
-    private static final Duration RESCAN = Duration.ofMinutes(5);
+    private static final Duration POLL_INTERVAL = Duration.ofSeconds(3);
+    private static final Duration RESCAN_INTERVAL = Duration.ofMinutes(5);
 
     private final NodeContext node;
     private final BackupOwners owners;
@@ -28,9 +28,9 @@ final class BackupReconciler {
     private final BackupCatalog catalog;
 
     /** The owners for which all servers have listed their snapshots. */
-    private final Set<String> scanned = new HashSet<>();
+    private final Set<String> scannedOwnerIds = new HashSet<>();
 
-    private TimeMark nextScan = TimeMark.now();
+    private TimeMark nextScanAt = TimeMark.now();
 
     BackupReconciler(NodeContext node, SnapshotRecorder recorder) {
         this.node = node;
@@ -41,34 +41,34 @@ final class BackupReconciler {
 
     PeriodicTask task() {
         return new PeriodicTask(
-                "backup-records", "update the backup records", INTERVAL, () -> INTERVAL, this::run);
+                "backup-records", "update the backup records", POLL_INTERVAL, () -> POLL_INTERVAL, this::reconcile);
     }
 
-    private void run() {
-        if (node.reader().version() < SnapshotRecord.SINCE
+    private void reconcile() {
+        if (node.reader().version() < SnapshotRecord.MIN_CLUSTER_VERSION
                 || !node.isCaughtUp().getAsBoolean()
                 || !node.reader().isCurrent()) {
             return;
         }
         boolean isLeader = node.journal().isLeader();
-        recorder.endAbandoned(isLeader);
+        recorder.finalizeAbandoned(isLeader);
         if (isLeader) {
             restartInheritedSchedules();
-            if (nextScan.hasPassed()) {
-                nextScan = TimeMark.after(RESCAN);
-                owners.all().stream()
-                        .filter(owner -> !scanned.contains(owner.id()))
-                        .forEach(this::scan);
+            if (nextScanAt.hasPassed()) {
+                nextScanAt = TimeMark.after(RESCAN_INTERVAL);
+                owners.ownersWithBackups().stream()
+                        .filter(owner -> !scannedOwnerIds.contains(owner.id()))
+                        .forEach(this::recordLegacySnapshots);
             }
         }
     }
 
     private void restartInheritedSchedules() {
-        for (var plan : node.reader().state(Singletons.BACKUPS).all()) {
+        for (var plan : node.reader().state(Singletons.BACKUPS).plans()) {
             if (owners.hasInheritedSchedule(plan.vm())) {
-                var restart = new BackupPlanInput.RestartSchedule(plan.vm(), plan.since());
+                var restart = new BackupPlanInput.RestartSchedule(plan.vm(), plan.createdAt());
                 var _ =
-                        Waiting.reply(
+                        Await.result(
                                 node.entities()
                                         .request(Singletons.BACKUPS, restart, Optional.empty()));
             }
@@ -76,43 +76,43 @@ final class BackupReconciler {
     }
 
     /** Records the snapshots that 0.3.0 took, for which the log has only the directory. */
-    private void scan(BackupOwner owner) {
-        var answers = catalog.ask(owner);
+    private void recordLegacySnapshots(BackupOwner owner) {
+        var replies = catalog.queryServers(owner);
         boolean isComplete =
                 node.reader().nodes().stream()
-                        .filter(other -> other.role().equals("server"))
-                        .allMatch(server -> answers.containsKey(server.name()));
-        for (var found : catalog.merge(owner, answers)) {
-            if (found.snapshot() && !found.servers().isEmpty() && isUnrecorded(found)) {
+                        .filter(member -> member.role().equals("server"))
+                        .allMatch(server -> replies.containsKey(server.name()));
+        for (var backup : catalog.merge(owner, replies)) {
+            if (backup.snapshot() && !backup.servers().isEmpty() && isUnrecorded(backup)) {
                 var record =
                         new SnapshotRecord(
                                 UUID.randomUUID().toString(),
                                 owner.id(),
-                                found.name(),
-                                created(found),
-                                found.servers().getFirst(),
-                                found.folder(),
+                                backup.name(),
+                                parseCreationTime(backup),
+                                backup.servers().getFirst(),
+                                backup.directory(),
                                 "");
                 isComplete &= recorder.record(owner.vm(), record);
             }
         }
         if (isComplete) {
-            scanned.add(owner.id());
+            scannedOwnerIds.add(owner.id());
         }
     }
 
     /** Reads the owner again, because the snapshot may have been removed during the scan. */
-    private boolean isUnrecorded(BackupCatalog.BackupView found) {
-        var owner = owners.withId(found.vmId()).orElseThrow();
+    private boolean isUnrecorded(BackupCatalog.BackupView backup) {
+        var owner = owners.findById(backup.vmId()).orElseThrow();
         return owner.backups().keySet().stream()
-                        .anyMatch(name -> found.folder().endsWith("/" + name))
+                        .anyMatch(name -> backup.directory().endsWith("/" + name))
                 && owner.snapshots().stream()
-                        .noneMatch(known -> known.folder().equals(found.folder()));
+                        .noneMatch(record -> record.directory().equals(backup.directory()));
     }
 
-    private static Instant created(BackupCatalog.BackupView found) {
+    private static Instant parseCreationTime(BackupCatalog.BackupView backup) {
         try {
-            return Instant.parse(found.created());
+            return Instant.parse(backup.created());
         } catch (DateTimeException _) {
             // Anybody with access to the share can edit a manifest.
             return Instant.EPOCH;

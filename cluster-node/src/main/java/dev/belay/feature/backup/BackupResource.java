@@ -5,14 +5,14 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.feature.vm.VmResource;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Carrier;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.http.Tasks;
-import dev.belay.job.Progress;
+import dev.belay.http.TaskRegistry;
+import dev.belay.job.ProgressLine;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.VmName;
 import java.time.Instant;
@@ -25,36 +25,36 @@ import org.apache.pekko.stream.javadsl.Source;
 
 /** {@code /vms/{name}/backup}: begins a backup, and tells how far it is. */
 final class BackupResource implements Resource {
-    static final int MOST_KEPT = 10_000;
+    static final int MAX_KEEP = 10_000;
 
     private final ClusterReader reader;
-    private final Tasks tasks;
-    private final Backups backups;
-    private final Carrier carrier;
+    private final TaskRegistry tasks;
+    private final BackupService backups;
+    private final ReplyAwaiter replyAwaiter;
 
-    private final Function<VmName, Present> vms;
+    private final Function<VmName, Present> vmFinder;
 
-    BackupResource(ApiContext api, Backups backups) {
+    BackupResource(ApiContext api, BackupService backups) {
         this.reader = api.reader();
         this.tasks = api.tasks();
         this.backups = backups;
-        this.carrier = new Carrier(api.limits().patience().plus(FileSystemFreeze.ON_REQUEST));
+        this.replyAwaiter = new ReplyAwaiter(api.limits().requestTimeout().plus(FileSystemFreeze.MANUAL_BACKUP_TIMEOUT));
 
-        this.vms = vm -> VmResource.find(api, vm);
+        this.vmFinder = vm -> VmResource.find(api, vm);
     }
 
     @Override
     public void register(RouteTable routes) {
-        routes.onNamed("backUpVm", this::begin);
+        routes.onNamed("backUpVm", this::backUp);
     }
 
-    private HttpResponse begin(String name, HttpRequest request) {
-        var query = Query.of(request, "to", "keep", "series", "acceptMount", "full");
-        mustBeForAllVms(Caller.of(request));
-        int keep = (int) query.number("keep", 1, MOST_KEPT).orElse(0);
-        var to =
+    private HttpResponse backUp(String name, HttpRequest request) {
+        var query = QueryParameters.of(request, "to", "keep", "series", "acceptMount", "full");
+        requireAccessToAllVms(Caller.of(request));
+        int keepCount = (int) query.number("keep", 1, MAX_KEEP).orElse(0);
+        var targetDirectory =
                 query.text("to")
-                        .filter(folder -> folder.matches("/\\P{Cntrl}{0,1000}"))
+                        .filter(path -> path.matches("/\\P{Cntrl}{0,1000}"))
                         .orElseThrow(() ->
                                 new ProblemException(
                                         Code.INVALID_PARAMETER,
@@ -62,45 +62,45 @@ final class BackupResource implements Resource {
                                         "For example: --to /backup, or ?to=/backup in the API."));
         var options =
                 new BackupOptions(
-                        series(query),
+                        parseSeries(query),
                         query.flag("acceptMount", false),
                         query.flag("full", false),
                         Optional.empty());
-        var vm = VmResource.name(name);
-        var lines = start(vm, to, keep, options);
-        return tasks.answer(request, "Back up " + vm, Optional.of(vm), lines);
+        var vm = VmResource.parseName(name);
+        var progress = start(vm, targetDirectory, keepCount, options);
+        return tasks.trackAndRespond(request, "Back up " + vm, Optional.of(vm), progress);
     }
 
     /** Returns when the backup's point in time is fixed. */
-    Source<Progress, ?> start(VmName vm, String to, int keep, BackupOptions options) {
-        var there = vms.apply(vm);
-        var begun =
-                carrier.within(
+    Source<ProgressLine, ?> start(VmName vm, String targetDirectory, int keepCount, BackupOptions options) {
+        var state = vmFinder.apply(vm);
+        var startReply =
+                replyAwaiter.awaitWithTimeout(
                         backups.start(
-                                there,
-                                BackupOrders.of(reader, there.vm().spec(), to, keep, Instant.now()),
+                                state,
+                                BackupParametersFactory.create(reader, state.vm().spec(), targetDirectory, keepCount, Instant.now()),
                                 options));
-        return Carrier.done(
-                begun,
-                Carrier.conflict(
+        return ReplyAwaiter.getOrThrow(
+                startReply,
+                ReplyAwaiter.asConflict(
                         " No backup was created.", "For the requirements, see docs/backup.md."));
     }
 
-    private static String series(Query query) {
+    private static String parseSeries(QueryParameters query) {
         var series = query.text("series").orElse(BackupOptions.MANUAL.series());
         if (!series.matches("[a-z0-9-]{1,40}")
-                || Set.of(BackupOptions.DAILY.series(), BackupOptions.SNAPSHOTS).contains(series)) {
+                || Set.of(BackupOptions.DAILY.series(), BackupOptions.SNAPSHOT_SERIES).contains(series)) {
             throw new ProblemException(
                     Code.INVALID_PARAMETER,
                     "Invalid series name '%s': use 1 to 40 characters (a-z, 0-9 or '-'). The name 'daily' is reserved for scheduled backups, and 'snapshot' for snapshots."
-                            .formatted(Query.shown(series)),
+                            .formatted(QueryParameters.toDisplayText(series)),
                     "Use a name like 'weekly'.");
         }
         return series;
     }
 
-    static void mustBeForAllVms(Caller caller) {
-        if (!caller.may().isForAllVms()) {
+    static void requireAccessToAllVms(Caller caller) {
+        if (!caller.permissions().isForAllVms()) {
             throw new ProblemException(
                     Caller.forbidden(
                             "Backups write files on the servers, so they require the operator role for all VMs"));

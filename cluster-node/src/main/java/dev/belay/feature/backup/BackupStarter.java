@@ -9,22 +9,22 @@ import dev.belay.cluster.BackupHistory;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.backup.BackupJob;
-import dev.belay.decision.backup.BackupOrder;
+import dev.belay.decision.backup.BackupParameters;
 import dev.belay.decision.backup.BackupPlanInput;
-import dev.belay.decision.backup.CompleteCopies;
-import dev.belay.decision.vm.fit.DiskHolds;
+import dev.belay.decision.backup.CompleteDiskCopies;
+import dev.belay.decision.vm.fit.DiskJobConflicts;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
-import dev.belay.feature.vm.DiskHold;
+import dev.belay.feature.vm.DiskJobRecorder;
 import dev.belay.feature.vm.VmQueries;
-import dev.belay.job.Progress;
-import dev.belay.job.ProgressLines;
+import dev.belay.job.ProgressLine;
+import dev.belay.job.ProgressChannel;
 import dev.belay.model.BackupOptions;
-import dev.belay.model.GuestSystem;
+import dev.belay.model.GuestOs;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
-import dev.belay.server.ServerDesk;
+import dev.belay.server.ServerQueryHandler;
 import dev.belay.server.ServerNode;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -46,74 +46,74 @@ record BackupStarter(
         ServerQueries servers,
         BackupHistory history,
         ActorSystem<?> system)
-        implements Backups {
+        implements BackupService {
     private static final Logger LOG = LoggerFactory.getLogger(BackupStarter.class);
 
     /** The cluster version that brought {@link BackupJob}. */
-    private static final int JOBS_SINCE = 3;
+    private static final int JOBS_MIN_CLUSTER_VERSION = 3;
 
     @Override
-    public CompletionStage<Reply<Source<Progress, ?>>> start(
-            VmState.Present vm, BackupOrder order, BackupOptions options) {
-        return Handlers.start(() -> startBlocking(vm, order, options));
+    public CompletionStage<Reply<Source<ProgressLine, ?>>> start(
+            VmState.Present vm, BackupParameters parameters, BackupOptions options) {
+        return Handlers.start(() -> startBlocking(vm, parameters, options));
     }
 
-    private Reply<Source<Progress, ?>> startBlocking(
-            VmState.Present vm, BackupOrder order, BackupOptions options) {
+    private Reply<Source<ProgressLine, ?>> startBlocking(
+            VmState.Present vm, BackupParameters parameters, BackupOptions options) {
         var spec = vm.vm().spec();
         boolean isStopped = vm instanceof VmState.Stopped;
-        boolean isUpdating = reader.versionRefusal(JOBS_SINCE).isPresent();
-        var copies = CompleteCopies.of(vm);
-        var known = history.of(spec, order.folder(), options);
+        boolean isClusterUpgrading = reader.versionRefusal(JOBS_MIN_CLUSTER_VERSION).isPresent();
+        var diskCopies = CompleteDiskCopies.of(vm);
+        var historyContext = history.contextFor(spec, parameters.directory(), options);
         var refusal =
-                reader.versionRefusal(isStopped ? JOBS_SINCE : DailyBackups.SINCE)
-                        .or(() -> BackupOrder.refusal(spec))
-                        .or(() -> DiskHolds.refusal(vm, reader.view()))
-                        .or(() -> Optional.of(CompleteCopies.why(vm)).filter(_ -> copies.isEmpty()))
+                reader.versionRefusal(isStopped ? JOBS_MIN_CLUSTER_VERSION : BackupScheduler.MIN_CLUSTER_VERSION)
+                        .or(() -> BackupParameters.unsupportedReason(spec))
+                        .or(() -> DiskJobConflicts.jobRejectionReason(vm, reader.view()))
+                        .or(() -> Optional.of(CompleteDiskCopies.unavailableReason(vm)).filter(_ -> diskCopies.isEmpty()))
                         .or(() ->
                                 Optional.of(
                                                 "This node is still catching up on the cluster log. Try again in a moment")
-                                        .filter(_ -> known.isEmpty()));
+                                        .filter(_ -> historyContext.isEmpty()));
         if (refusal.isPresent()) {
             return Reply.conflict(refusal.get());
         }
         var jobs =
-                copies.stream()
-                        .map(disks -> new BackupJob(order, disks, known.filter(_ -> !isUpdating)))
+                diskCopies.stream()
+                        .map(disks -> new BackupJob(parameters, disks, historyContext.filter(_ -> !isClusterUpgrading)))
                         .toList();
-        var started =
+        var startReply =
                 isStopped
-                        ? first(jobs)
+                        ? startOnFirstAvailable(jobs)
                         : new FileSystemFreeze(new VmQueries(reader, servers)::open, system)
-                                .around(
+                                .withFrozenFileSystems(
                                         vm,
                                         options.series().equals(BackupOptions.DAILY.series()),
-                                        () -> first(jobs));
-        boolean usesVss = !isStopped && spec.guestAgent() && spec.system() == GuestSystem.WINDOWS;
-        var begun =
+                                        () -> startOnFirstAvailable(jobs));
+        boolean usesVss = !isStopped && spec.guestAgent() && spec.guestOs() == GuestOs.WINDOWS;
+        var replyWithVssWarning =
                 usesVss && !history.hasBackup(spec.name())
-                        ? FileSystemFreeze.withWarning(started, FileSystemFreeze.VSS_WARNING)
-                        : started;
-        return isUpdating && order.keep() > 0
-                ? FileSystemFreeze.withWarning(begun, BackupWriter.RETENTION_PAUSED)
-                : begun;
+                        ? FileSystemFreeze.withWarning(startReply, FileSystemFreeze.VSS_WARNING)
+                        : startReply;
+        return isClusterUpgrading && parameters.keep() > 0
+                ? FileSystemFreeze.withWarning(replyWithVssWarning, BackupWriter.RETENTION_PAUSED_WARNING)
+                : replyWithVssWarning;
     }
 
     /** Tries the copies in turn. If all refuse, lists the servers for each reason. */
-    private Reply<Source<Progress, ?>> first(List<BackupJob> jobs) {
-        var refusals = new LinkedHashMap<String, String>();
+    private Reply<Source<ProgressLine, ?>> startOnFirstAvailable(List<BackupJob> jobs) {
+        var serversByRefusal = new LinkedHashMap<String, String>();
         for (var job : jobs) {
-            var answer = hold(job, send(job));
-            if (!(answer instanceof Reply.Refused<Source<Progress, ?>>(_, var why))) {
+            var reply = recordDiskJob(job, send(job));
+            if (!(reply instanceof Reply.Refused<Source<ProgressLine, ?>>(_, var reason))) {
                 return job.history().isPresent()
-                        ? answer.map(steps -> recorded(job.disks().vm(), steps))
-                        : answer;
+                        ? reply.map(progress -> recordOnCompletion(job.disks().vm(), progress))
+                        : reply;
             }
-            refusals.merge(
-                    why, job.disks().server().value(), (one, other) -> one + " and " + other);
+            serversByRefusal.merge(
+                    reason, job.disks().server().value(), (previousServers, server) -> previousServers + " and " + server);
         }
         return Reply.conflict(
-                refusals.entrySet().stream()
+                serversByRefusal.entrySet().stream()
                         .map(refusal ->
                                 "On %s: %s"
                                         .formatted(
@@ -122,72 +122,72 @@ record BackupStarter(
                         .collect(Collectors.joining(". ")));
     }
 
-    private Reply<Source<Progress, ?>> hold(BackupJob job, Reply<Source<Progress, ?>> answer) {
-        boolean isSnapshot = job.history().flatMap(known -> known.options().snapshot()).isPresent();
-        return job.disks() instanceof BackupJob.InUse(var copy)
-                ? new DiskHold(reader, entities)
-                        .after(
-                                answer,
+    private Reply<Source<ProgressLine, ?>> recordDiskJob(BackupJob job, Reply<Source<ProgressLine, ?>> reply) {
+        boolean isSnapshot = job.history().flatMap(context -> context.options().snapshot()).isPresent();
+        return job.disks() instanceof BackupJob.InUse(var runRight)
+                ? new DiskJobRecorder(reader, entities)
+                        .recordIfStarted(
+                                reply,
                                 isSnapshot ? DiskJob.Kind.SNAPSHOT : DiskJob.Kind.BACKUP,
-                                copy)
-                : answer;
+                                runRight)
+                : reply;
     }
 
-    private Reply<Source<Progress, ?>> send(BackupJob job) {
+    private Reply<Source<ProgressLine, ?>> send(BackupJob job) {
         var server = job.disks().server();
-        if (!servers.reachable().contains(server)) {
+        if (!servers.reachableServers().contains(server)) {
             return Reply.conflict("the server is unreachable; bring it back online");
         }
         try {
-            return Handlers.await(servers.open(server, replyTo -> request(job, replyTo)))
-                    .map(ProgressLines::decode);
+            return Handlers.await(servers.open(server, replyTo -> startMessage(job, replyTo)))
+                    .map(ProgressChannel::decode);
         } catch (RuntimeException _) {
             return Reply.conflict(
                     "the request timed out; check that the server is up and the backup storage is responding");
         }
     }
 
-    private static ServerNode.Message request(
-            BackupJob job, ActorRef<ServerDesk.GuestOpened> replyTo) {
-        if (job.history().isEmpty() && job.disks() instanceof BackupJob.InUse(var replica)) {
+    private static ServerNode.Message startMessage(
+            BackupJob job, ActorRef<ServerQueryHandler.ChannelOpened> replyTo) {
+        if (job.history().isEmpty() && job.disks() instanceof BackupJob.InUse(var runRight)) {
             // A 0.2.0 server would prune by name, so it is told to keep all.
-            return new ServerDesk.BackUp(
-                    replica,
-                    new BackupOrder(job.order().folder(), job.order().specification(), 0, Set.of()),
+            return new ServerQueryHandler.StartLegacyBackup(
+                    runRight,
+                    new BackupParameters(job.parameters().directory(), job.parameters().specification(), 0, Set.of()),
                     replyTo);
         }
-        return new ServerDesk.StartBackup(job, replyTo);
+        return new ServerQueryHandler.StartBackup(job, replyTo);
     }
 
     /** Holds the last line back until the journal has the backup. */
-    private Source<Progress, ?> recorded(VmName vm, Source<Progress, ?> steps) {
-        return steps.mapAsync(1, step -> record(vm, step)).mapConcat(updates -> updates);
+    private Source<ProgressLine, ?> recordOnCompletion(VmName vm, Source<ProgressLine, ?> progress) {
+        return progress.mapAsync(1, line -> recordIfDone(vm, line)).mapConcat(lines -> lines);
     }
 
-    private CompletionStage<List<Progress>> record(VmName vm, Progress step) {
-        if (!step.done()) {
-            return CompletableFuture.completedFuture(List.of(step));
+    private CompletionStage<List<ProgressLine>> recordIfDone(VmName vm, ProgressLine line) {
+        if (!line.done()) {
+            return CompletableFuture.completedFuture(List.of(line));
         }
         var backup =
                 new StoredBackup(
-                        new ServerName(step.server()),
-                        step.folder(),
-                        step.result().path("mountPoint").asText(),
-                        step.result().path("fileSystem").asText(),
-                        step.removed());
+                        new ServerName(line.server()),
+                        line.backupDirectory(),
+                        line.result().path("mountPoint").asText(),
+                        line.result().path("fileSystem").asText(),
+                        line.removedBackups());
         return entities.request(
                         Singletons.BACKUPS,
                         new BackupPlanInput.RecordBackup(vm, backup),
                         Optional.empty())
                 .handle((_, failure) ->
                         failure == null
-                                ? List.of(step)
-                                : List.of(unrecorded(backup, failure), step));
+                                ? List.of(line)
+                                : List.of(notRecordedWarning(backup, failure), line));
     }
 
-    private static Progress unrecorded(StoredBackup backup, Throwable failure) {
-        LOG.warn("backup {} may not be recorded in the cluster log", backup.folder(), failure);
-        return Progress.ofWarning(
+    private static ProgressLine notRecordedWarning(StoredBackup backup, Throwable failure) {
+        LOG.warn("backup {} may not be recorded in the cluster log", backup.directory(), failure);
+        return ProgressLine.ofWarning(
                 "the backup is complete, but the cluster may not have recorded it, so the next backup may not detect a missing mount");
     }
 }

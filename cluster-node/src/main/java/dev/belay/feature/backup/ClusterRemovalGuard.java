@@ -5,7 +5,7 @@ import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.backup.BackupLocks;
 import dev.belay.entity.Reply;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.time.Duration;
@@ -15,33 +15,33 @@ import java.util.UUID;
 
 /** Locks a backup in the cluster log, and then determines which backups are still needed. */
 record ClusterRemovalGuard(ClusterReader reader, EntityRequests entities) implements RemovalGuard {
-    private static final Duration CATCH_UP = Duration.ofSeconds(10);
+    private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(10);
 
     @Override
-    public void remove(String folder, Removal removal) throws IOException {
-        if (reader.version() < BackupLocks.SINCE) {
-            removal.run(BackupOrders.needed(reader));
+    public void remove(String directory, Removal removal) throws IOException {
+        if (reader.version() < BackupLocks.MIN_CLUSTER_VERSION) {
+            removal.run(BackupParametersFactory.directoriesInUse(reader));
             return;
         }
-        var id = UUID.randomUUID().toString();
+        var lockId = UUID.randomUUID().toString();
         try {
-            var locks = request(new BackupLocks.LockBackup(id, folder, true));
+            var locks = request(new BackupLocks.LockBackup(lockId, directory, true));
             // Once this node has read the lock, it has read every VM whose pin ended before it.
             if (locks.isEmpty()
-                    || !Waiting.until(
-                            CATCH_UP, () -> reader.state(Singletons.BACKUP_LOCKS).has(id))) {
+                    || !Await.until(
+                            CATCH_UP_TIMEOUT, () -> reader.state(Singletons.BACKUP_LOCKS).contains(lockId))) {
                 throw new IOException("the cluster did not confirm that no restore needs it");
             }
-            var needed = new HashSet<>(locks.get().pinned());
-            needed.addAll(BackupOrders.needed(reader));
-            removal.run(needed);
+            var neededDirectories = new HashSet<>(locks.get().pinnedDirectories());
+            neededDirectories.addAll(BackupParametersFactory.directoriesInUse(reader));
+            removal.run(neededDirectories);
         } finally {
-            var _ = request(new BackupLocks.UnlockBackup(id));
+            var _ = request(new BackupLocks.UnlockBackup(lockId));
         }
     }
 
     private Optional<BackupLocks> request(BackupLocks.Input input) {
-        return Waiting.reply(
+        return Await.result(
                 entities.request(Singletons.BACKUP_LOCKS, input, Optional.empty())
                         .handle((reply, _) ->
                                 reply instanceof Reply.Done<BackupLocks>(var locks)

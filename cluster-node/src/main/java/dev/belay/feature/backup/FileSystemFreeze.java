@@ -3,8 +3,8 @@ package dev.belay.feature.backup;
 import dev.belay.http.Handlers;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
-import dev.belay.job.Progress;
-import dev.belay.replica.GuestDoor;
+import dev.belay.job.ProgressLine;
+import dev.belay.replica.GuestEndpoint;
 import dev.belay.server.GuestStreams;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
@@ -21,69 +21,69 @@ import org.apache.pekko.stream.javadsl.Source;
  * mended when it is restored. The guest may run on another server than the one that saves its
  * disks. If they cannot be frozen, the backup goes on without that, and says so.
  *
- * @param doors opens one of a guest's doors
+ * @param guestConnector opens one of a guest's doors
  */
 record FileSystemFreeze(
-        BiFunction<VmState.Present, GuestDoor, CompletionStage<Reply<GuestStreams>>> doors,
+        BiFunction<VmState.Present, GuestEndpoint, CompletionStage<Reply<GuestStreams>>> guestConnector,
         ActorSystem<?> system) {
     /** A client's request times out after 30 s, so it cannot wait as long as a schedule. */
-    static final Duration ON_REQUEST = Duration.ofSeconds(15);
+    static final Duration MANUAL_BACKUP_TIMEOUT = Duration.ofSeconds(15);
 
     static final String VSS_WARNING =
             "by default, the Windows guest agent reports each freeze as a full backup, which breaks the guest's own differential backups, such as those of SQL Server. To prevent that, set the registry value VssOption to 5 (see docs/windows.md)";
 
     /**
-     * @param backup returns when its moment is taken
+     * @param startBackup returns when its moment is taken
      */
-    Reply<Source<Progress, ?>> around(
-            VmState.Present vm, boolean isScheduled, Supplier<Reply<Source<Progress, ?>>> backup) {
-        var needed = vm.vm().spec().system().freezeTimeout();
-        var timeout = isScheduled || needed.compareTo(ON_REQUEST) < 0 ? needed : ON_REQUEST;
+    Reply<Source<ProgressLine, ?>> withFrozenFileSystems(
+            VmState.Present vm, boolean isScheduled, Supplier<Reply<Source<ProgressLine, ?>>> startBackup) {
+        var guestTimeout = vm.vm().spec().guestOs().freezeTimeout();
+        var timeout = isScheduled || guestTimeout.compareTo(MANUAL_BACKUP_TIMEOUT) < 0 ? guestTimeout : MANUAL_BACKUP_TIMEOUT;
         if (!vm.vm().spec().guestAgent()) {
-            return backup.get();
+            return startBackup.get();
         }
         if (!(vm instanceof VmState.Running)) {
-            return warned(backup.get(), "the VM is in lockstep or still syncing");
+            return withNotFrozenWarning(startBackup.get(), "the VM is in lockstep or still syncing");
         }
-        Reply<GuestStreams> opened;
+        Reply<GuestStreams> reply;
         try {
-            opened = Handlers.await(doors.apply(vm, GuestDoor.FILES), timeout);
+            reply = Handlers.await(guestConnector.apply(vm, GuestEndpoint.FILES), timeout);
         } catch (RuntimeException _) {
-            opened = Reply.conflict("the guest agent did not respond in time");
+            reply = Reply.conflict("the guest agent did not respond in time");
         }
-        return switch (opened) {
-            case Reply.Done<GuestStreams>(var files) -> during(files, backup);
-            case Reply.Refused<GuestStreams>(_, var why) -> warned(backup.get(), why);
+        return switch (reply) {
+            case Reply.Done<GuestStreams>(var freezeStream) -> startThenThaw(freezeStream, startBackup);
+            case Reply.Refused<GuestStreams>(_, var reason) -> withNotFrozenWarning(startBackup.get(), reason);
         };
     }
 
     /** The guest's server thaws them as soon as nobody listens any more, and after some seconds. */
-    private Reply<Source<Progress, ?>> during(
-            GuestStreams files, Supplier<Reply<Source<Progress, ?>>> backup) {
-        var both =
-                files.listening()
+    private Reply<Source<ProgressLine, ?>> startThenThaw(
+            GuestStreams freezeStream, Supplier<Reply<Source<ProgressLine, ?>>> startBackup) {
+        var killSwitchAndCompletion =
+                freezeStream.readOnlySource()
                         .viaMat(KillSwitches.single(), Keep.right())
                         .toMat(Sink.ignore(), Keep.both())
                         .run(system);
         try {
-            var begun = backup.get();
-            boolean isThawed = both.second().toCompletableFuture().isDone();
-            return isThawed ? warned(begun, "the backup took too long to start") : begun;
+            var startReply = startBackup.get();
+            boolean wasThawedEarly = killSwitchAndCompletion.second().toCompletableFuture().isDone();
+            return wasThawedEarly ? withNotFrozenWarning(startReply, "the backup took too long to start") : startReply;
         } finally {
-            both.first().shutdown();
+            killSwitchAndCompletion.first().shutdown();
         }
     }
 
-    private static Reply<Source<Progress, ?>> warned(Reply<Source<Progress, ?>> begun, String why) {
+    private static Reply<Source<ProgressLine, ?>> withNotFrozenWarning(Reply<Source<ProgressLine, ?>> startReply, String reason) {
         return withWarning(
-                begun,
+                startReply,
                 "the guest's file systems were not frozen, so the backup is only crash-consistent: "
-                        + why);
+                        + reason);
     }
 
     /** Puts a warning before the backup's other lines. */
-    static Reply<Source<Progress, ?>> withWarning(
-            Reply<Source<Progress, ?>> begun, String warning) {
-        return begun.map(news -> Source.single(Progress.ofWarning(warning)).concat(news));
+    static Reply<Source<ProgressLine, ?>> withWarning(
+            Reply<Source<ProgressLine, ?>> startReply, String warning) {
+        return startReply.map(progress -> Source.single(ProgressLine.ofWarning(warning)).concat(progress));
     }
 }

@@ -9,21 +9,21 @@ import dev.belay.decision.backup.BackupLocks;
 import dev.belay.feature.vm.BackupPins;
 import dev.belay.feature.vm.VmResource;
 import dev.belay.feature.vm.VmRestorer;
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Carrier;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.http.Tasks;
-import dev.belay.job.Progress;
-import dev.belay.job.ProgressLines;
+import dev.belay.http.TaskRegistry;
+import dev.belay.job.ProgressLine;
+import dev.belay.job.ProgressChannel;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.server.ServerDesk;
+import dev.belay.server.ServerQueryHandler;
 import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
@@ -32,11 +32,11 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
 
 /** Reverts, clones and restores VMs from their snapshots and backups. */
-record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory history)
+record RestoreResource(ApiContext api, SnapshotResource snapshotResource, BackupHistory history)
         implements Resource {
     /** What is done with a backup once a server has verified it. */
-    private interface Commit {
-        Source<Progress, ?> run(ObjectNode specification, long restoredBytes);
+    private interface RestoreAction {
+        Source<ProgressLine, ?> run(ObjectNode specification, long restoredBytes);
     }
 
     @Override
@@ -48,89 +48,89 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
     }
 
     private HttpResponse revert(String name, HttpRequest request) {
-        var query = Query.of(request, "to");
-        var to = SnapshotResource.required(query, "to");
-        var vm = VmResource.name(name);
-        var owner = snapshots.owner(vm, query);
-        return task(
+        var query = QueryParameters.of(request, "to");
+        var backupName = SnapshotResource.requiredParameter(query, "to");
+        var vm = VmResource.parseName(name);
+        var owner = snapshotResource.findOwner(vm, query);
+        return respondWithTask(
                 request,
-                "Revert %s to %s".formatted(vm, Query.shown(to)),
+                "Revert %s to %s".formatted(vm, QueryParameters.toDisplayText(backupName)),
                 vm,
-                use(owner, to, reverting(owner, request)));
+                verifyAndApply(owner, backupName, revertAction(owner, request)));
     }
 
-    private Commit reverting(BackupOwner owner, HttpRequest request) {
+    private RestoreAction revertAction(BackupOwner owner, HttpRequest request) {
         var vm = owner.vm();
-        return (spec, bytes) -> {
-            var now = VmResource.find(api, vm);
-            if (!history.owners().of(vm).orElseThrow().vmIds().equals(owner.vmIds())) {
+        return (spec, restoredBytes) -> {
+            var currentVm = VmResource.find(api, vm);
+            if (!history.owners().findByName(vm).orElseThrow().vmIds().equals(owner.vmIds())) {
                 throw SnapshotResource.conflict(
                         "VM '%s' was replaced during the verification.".formatted(vm),
                         "List its snapshots: belay vm snapshots " + vm);
             }
-            return done(vm, restorer(request).revert(now, spec, bytes));
+            return completionLine(vm, restorer(request).revert(currentVm, spec, restoredBytes));
         };
     }
 
     private HttpResponse undo(String name, HttpRequest request) {
-        Query.of(request);
-        var vm = VmResource.name(name);
-        var now = VmResource.find(api, vm);
-        var view = restorer(request).undo(now.vm(), history.beforeRevert(vm));
-        return Answers.json(202, view);
+        QueryParameters.of(request);
+        var vm = VmResource.parseName(name);
+        var currentVm = VmResource.find(api, vm);
+        var view = restorer(request).undoRevert(currentVm.vm(), history.vmBeforeRevert(vm));
+        return Responses.json(202, view);
     }
 
     private HttpResponse cloneVm(String name, HttpRequest request) {
-        var query = Query.of(request, "as", "from");
-        var vm = VmResource.name(name);
-        var copy = unusedName(SnapshotResource.required(query, "as"), request);
-        var create = creating(vm, copy, request);
-        var from = query.text("from");
-        var owner = snapshots.owner(vm, query);
-        return task(
+        var query = QueryParameters.of(request, "as", "from");
+        var vm = VmResource.parseName(name);
+        var cloneName = requireUnusedName(SnapshotResource.requiredParameter(query, "as"), request);
+        var action = createVmAction(vm, cloneName, request);
+        var backupName = query.text("from");
+        var owner = snapshotResource.findOwner(vm, query);
+        return respondWithTask(
                 request,
-                "Clone %s as %s".formatted(vm, copy),
+                "Clone %s as %s".formatted(vm, cloneName),
                 vm,
-                from.isPresent()
-                        ? use(owner, from.get(), unlessPruning(vm, request, create))
-                        : useNewSnapshot(owner, copy, create));
+                backupName.isPresent()
+                        ? verifyAndApply(owner, backupName.get(), guardAgainstPruning(vm, request, action))
+                        : snapshotAndApply(owner, cloneName, action));
     }
 
     /** Until the cluster version has pins, a running backup could prune the source. */
-    private Commit unlessPruning(VmName vm, HttpRequest request, Commit commit) {
-        return api.reader().version() >= BackupLocks.SINCE
-                ? commit
-                : (spec, bytes) -> {
+    private RestoreAction guardAgainstPruning(VmName vm, HttpRequest request, RestoreAction action) {
+        return api.reader().version() >= BackupLocks.MIN_CLUSTER_VERSION
+                ? action
+                : (spec, restoredBytes) -> {
                     restorer(request).requireIdle(vm);
-                    return commit.run(spec, bytes);
+                    return action.run(spec, restoredBytes);
                 };
     }
 
-    private Source<Progress, ?> useNewSnapshot(BackupOwner owner, VmName copy, Commit commit) {
-        var lines =
-                snapshots.take(
-                        owner, "clone-%s-%d".formatted(copy, Instant.now().getEpochSecond()));
-        return Tasks.then(
-                lines, saved -> use(new ServerName(saved.server()), saved.folder(), commit));
+    private Source<ProgressLine, ?> snapshotAndApply(BackupOwner owner, VmName cloneName, RestoreAction action) {
+        var progress =
+                snapshotResource.take(
+                        owner, "clone-%s-%d".formatted(cloneName, Instant.now().getEpochSecond()));
+        return TaskRegistry.chain(
+                progress, finalLine -> verifyAndApply(new ServerName(finalLine.server()), finalLine.backupDirectory(), action));
     }
 
     private HttpResponse restore(String name, HttpRequest request) {
-        var query = Query.of(request, "vmId", "from", "as");
-        var vm = VmResource.name(name);
-        var from = SnapshotResource.required(query, "from");
-        var restored = unusedName(query.text("as").orElse(name), request);
-        var create = unlessPruning(vm, request, creating(vm, restored, request));
-        return task(
+        var query = QueryParameters.of(request, "vmId", "from", "as");
+        var vm = VmResource.parseName(name);
+        var backupName = SnapshotResource.requiredParameter(query, "from");
+        var restoredName = requireUnusedName(query.text("as").orElse(name), request);
+        var action = guardAgainstPruning(vm, request, createVmAction(vm, restoredName, request));
+        return respondWithTask(
                 request,
-                "Restore " + restored,
-                restored,
-                use(snapshots.owner(vm, query), from, create));
+                "Restore " + restoredName,
+                restoredName,
+                verifyAndApply(snapshotResource.findOwner(vm, query), backupName, action));
     }
 
-    private VmName unusedName(String text, HttpRequest request) {
-        var name = VmResource.name(text);
-        BackupResource.mustBeForAllVms(Caller.of(request));
-        if (api.reader().vms().stream().anyMatch(other -> other.vm().spec().name().equals(name))) {
+    private VmName requireUnusedName(String text, HttpRequest request) {
+        var name = VmResource.parseName(text);
+        BackupResource.requireAccessToAllVms(Caller.of(request));
+        if (api.reader().vms().stream().anyMatch(existing -> existing.vm().spec().name().equals(name))) {
             throw new ProblemException(
                     Problem.Code.NAME_TAKEN,
                     "A VM named '%s' already exists. Nothing was changed.".formatted(name),
@@ -139,51 +139,51 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
         return name;
     }
 
-    private Commit creating(VmName original, VmName name, HttpRequest request) {
+    private RestoreAction createVmAction(VmName original, VmName name, HttpRequest request) {
         return (spec, _) -> {
             if (!name.equals(original)) {
                 BackupDirectory.rename(spec, name.value(), false);
             }
             var warning = restorer(request).create(spec);
-            return done(name, warning);
+            return completionLine(name, warning);
         };
     }
 
-    private Source<Progress, ?> use(BackupOwner owner, String name, Commit commit) {
-        var backup = snapshots.catalog().find(owner, name);
+    private Source<ProgressLine, ?> verifyAndApply(BackupOwner owner, String name, RestoreAction action) {
+        var backup = snapshotResource.catalog().find(owner, name);
         if (backup.problem().isPresent()) {
             throw SnapshotResource.conflict(
                     "'%s' %s: %s"
                             .formatted(
                                     backup.name(),
                                     backup.servers().isEmpty() ? "cannot be used" : "is damaged",
-                                    Carrier.sentence(backup.problem().get())),
+                                    ReplyAwaiter.asSentence(backup.problem().get())),
                     "Choose another one: belay vm backups " + owner.vm());
         }
-        return use(backup.servers().getFirst(), backup.folder(), commit);
+        return verifyAndApply(backup.servers().getFirst(), backup.directory(), action);
     }
 
-    private Source<Progress, ?> use(ServerName server, String folder, Commit commit) {
+    private Source<ProgressLine, ?> verifyAndApply(ServerName server, String directory, RestoreAction action) {
         return new BackupPins(api)
-                .during(
-                        folder,
-                        () -> Tasks.then(verify(server, folder), last -> run(commit, last)));
+                .pinWhileStreaming(
+                        directory,
+                        () -> TaskRegistry.chain(verify(server, directory), finalLine -> run(action, finalLine)));
     }
 
-    private Source<Progress, ?> verify(ServerName server, String folder) {
-        var opened =
+    private Source<ProgressLine, ?> verify(ServerName server, String directory) {
+        var reply =
                 Handlers.await(
                         api.servers()
                                 .open(
                                         server,
-                                        replyTo -> new ServerDesk.VerifyBackup(folder, replyTo)));
-        return ProgressLines.decode(
-                Carrier.done(opened, Carrier.conflict(VmResource.UNCHANGED, "Try again.")));
+                                        replyTo -> new ServerQueryHandler.VerifyBackup(directory, replyTo)));
+        return ProgressChannel.decode(
+                ReplyAwaiter.getOrThrow(reply, ReplyAwaiter.asConflict(VmResource.NOTHING_CHANGED, "Try again.")));
     }
 
-    private static Source<Progress, ?> run(Commit commit, Progress verified) {
-        var fields = verified.result();
-        return commit.run(
+    private static Source<ProgressLine, ?> run(RestoreAction action, ProgressLine finalLine) {
+        var fields = finalLine.result();
+        return action.run(
                 fields.withObjectProperty("specification"), fields.path("restoredBytes").asLong());
     }
 
@@ -191,12 +191,12 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
         return new VmRestorer(api, Caller.of(request));
     }
 
-    private HttpResponse task(
-            HttpRequest request, String title, VmName vm, Source<Progress, ?> lines) {
-        return api.tasks().answer(request, title, Optional.of(vm), lines);
+    private HttpResponse respondWithTask(
+            HttpRequest request, String title, VmName vm, Source<ProgressLine, ?> progress) {
+        return api.tasks().trackAndRespond(request, title, Optional.of(vm), progress);
     }
 
-    private static Source<Progress, ?> done(VmName vm, Optional<String> warning) {
-        return Source.single(Progress.succeeded(Map.of("name", vm.value())).withWarning(warning));
+    private static Source<ProgressLine, ?> completionLine(VmName vm, Optional<String> warning) {
+        return Source.single(ProgressLine.succeeded(Map.of("name", vm.value())).withWarning(warning));
     }
 }

@@ -6,12 +6,12 @@ import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.BackupOwner;
 import dev.belay.cluster.BackupOwners;
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.http.Caller;
-import dev.belay.http.Faults;
-import dev.belay.job.Progress;
+import dev.belay.http.ExceptionMapper;
+import dev.belay.job.ProgressLine;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.time.Duration;
@@ -29,7 +29,7 @@ import org.apache.pekko.stream.javadsl.Source;
 
 /** Records in the cluster log how the snapshots that this node takes begin and end. Thread-safe. */
 public final class SnapshotRecorder {
-    private static final Duration CATCH_UP = Duration.ofSeconds(5);
+    private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(5);
 
     private final ClusterReader reader;
     private final EntityRequests entities;
@@ -48,9 +48,9 @@ public final class SnapshotRecorder {
     }
 
     /** Reserves the name, starts the snapshot, and records how its progress stream ends. */
-    Source<Progress, ?> take(BackupOwner owner, String name, Supplier<Source<Progress, ?>> start) {
-        if (reader.version() < SnapshotRecord.SINCE) {
-            return start.get();
+    Source<ProgressLine, ?> take(BackupOwner owner, String name, Supplier<Source<ProgressLine, ?>> startSnapshot) {
+        if (reader.version() < SnapshotRecord.MIN_CLUSTER_VERSION) {
+            return startSnapshot.get();
         }
         var vm = owner.vm();
         var id = UUID.randomUUID().toString();
@@ -63,37 +63,37 @@ public final class SnapshotRecorder {
                                 .formatted(name),
                         "Check with belay vm snapshots %s, and try again.".formatted(vm));
             }
-            return follow(vm, attempt, start.get());
+            return withOutcomeRecording(vm, attempt, startSnapshot.get());
         } catch (RuntimeException e) {
-            Handlers.await(end(vm, attempt.failedWith(Faults.problem(e, "snapshot").detail())));
+            Handlers.await(recordOutcome(vm, attempt.failedWith(ExceptionMapper.toProblem(e, "snapshot").detail())));
             throw e;
         }
     }
 
-    private Source<Progress, ?> follow(
-            VmName vm, SnapshotRecord attempt, Source<Progress, ?> lines) {
-        return lines.mapAsync(1, line -> observe(vm, attempt, line).thenApply(_ -> line))
-                .watchTermination((_, over) ->
-                        over.handle((_, failure) ->
+    private Source<ProgressLine, ?> withOutcomeRecording(
+            VmName vm, SnapshotRecord attempt, Source<ProgressLine, ?> lines) {
+        return lines.mapAsync(1, line -> onProgress(vm, attempt, line).thenApply(_ -> line))
+                .watchTermination((_, termination) ->
+                        termination.handle((_, failure) ->
                                         failure == null
                                                 ? "The snapshot was canceled"
                                                 : "Lost the connection to the server that was saving it")
-                                .thenCompose(cause -> end(vm, attempt.failedWith(cause))));
+                                .thenCompose(cause -> recordOutcome(vm, attempt.failedWith(cause))));
     }
 
-    private CompletionStage<?> observe(VmName vm, SnapshotRecord attempt, Progress step) {
-        if (step.done()) {
-            return end(vm, attempt.savedIn(new ServerName(step.server()), step.folder()));
+    private CompletionStage<?> onProgress(VmName vm, SnapshotRecord attempt, ProgressLine progress) {
+        if (progress.done()) {
+            return recordOutcome(vm, attempt.savedIn(new ServerName(progress.server()), progress.backupDirectory()));
         }
-        return step.error().isPresent()
-                ? end(vm, attempt.failedWith(step.error().get()))
+        return progress.error().isPresent()
+                ? recordOutcome(vm, attempt.failedWith(progress.error().get()))
                 : CompletableFuture.allOf();
     }
 
     /** Records the first outcome of an attempt, and ignores later ones. Does not block. */
-    private CompletionStage<?> end(VmName vm, SnapshotRecord outcome) {
-        var known = attempts.get(outcome.id());
-        return known != null && known.pending() && attempts.replace(outcome.id(), known, outcome)
+    private CompletionStage<?> recordOutcome(VmName vm, SnapshotRecord outcome) {
+        var current = attempts.get(outcome.id());
+        return current != null && current.pending() && attempts.replace(outcome.id(), current, outcome)
                 ? Handlers.start(() -> record(vm, outcome))
                 : CompletableFuture.allOf();
     }
@@ -107,9 +107,9 @@ public final class SnapshotRecorder {
                         () ->
                                 record.failed()
                                         ? records(record.vmId())
-                                                .noneMatch(old ->
-                                                        old.pending()
-                                                                && old.id().equals(record.id()))
+                                                .noneMatch(stored ->
+                                                        stored.pending()
+                                                                && stored.id().equals(record.id()))
                                         : records(record.vmId()).anyMatch(record::equals));
         if (isStored && !record.pending()) {
             attempts.remove(record.id());
@@ -118,42 +118,42 @@ public final class SnapshotRecorder {
     }
 
     /** Records a removal, and returns whether the cluster confirmed it. */
-    boolean remove(BackupOwner owner, String name, String folder, Caller caller) {
-        var input = new BackupPlanInput.RemoveBackup(owner.vm(), owner.id(), name, folder);
-        return reader.version() < SnapshotRecord.SINCE
+    boolean recordRemoval(BackupOwner owner, String name, String directory, Caller caller) {
+        var input = new BackupPlanInput.RemoveBackup(owner.vm(), owner.id(), name, directory);
+        return reader.version() < SnapshotRecord.MIN_CLUSTER_VERSION
                 ? true
                 : commit(
                         input,
-                        Optional.of(caller.asks(input)),
-                        () -> records(owner.id()).noneMatch(old -> old.isReplacedBy(name, folder)));
+                        Optional.of(caller.auditEvent(input)),
+                        () -> records(owner.id()).noneMatch(stored -> stored.isReplacedBy(name, directory)));
     }
 
-    private boolean commit(BackupPlanInput input, Optional<Asked> by, BooleanSupplier isVisible) {
+    private boolean commit(BackupPlanInput input, Optional<RequestAudited> audit, BooleanSupplier isVisible) {
         try {
-            Handlers.await(entities.request(Singletons.BACKUPS, input, by));
+            Handlers.await(entities.request(Singletons.BACKUPS, input, audit));
         } catch (RuntimeException _) {
             // The outcome is unknown, so only the cluster log can tell.
         }
-        return Handlers.until(CATCH_UP, isVisible);
+        return Handlers.pollUntil(CATCH_UP_TIMEOUT, isVisible);
     }
 
     private Stream<SnapshotRecord> records(String vmId) {
-        return owners.withId(vmId).stream().flatMap(owner -> owner.snapshots().stream());
+        return owners.findById(vmId).stream().flatMap(owner -> owner.snapshots().stream());
     }
 
     /** Ends the pending snapshots that no node is following any more. Blocks. */
-    void endAbandoned(boolean isLeader) {
+    void finalizeAbandoned(boolean isLeader) {
         // Read first: an attempt leaves this map only after it has stopped being pending.
-        var before = Map.copyOf(attempts);
+        var earlierAttempts = Map.copyOf(attempts);
         owners.pendingSnapshots()
                 .forEach((pending, vm) -> {
-                    var lost =
+                    var abandoned =
                             pending.failedWith(
                                     "Node %s, which ran its task, restarted or became unreachable"
                                             .formatted(pending.node()));
                     var outcome =
                             attempts.getOrDefault(
-                                    pending.id(), before.getOrDefault(pending.id(), lost));
+                                    pending.id(), earlierAttempts.getOrDefault(pending.id(), abandoned));
                     boolean isResponsible =
                             pending.node().equals(self)
                                     || (isLeader && !isReachable(pending.node()));

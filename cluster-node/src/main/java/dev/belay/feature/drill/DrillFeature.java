@@ -14,32 +14,32 @@ import java.util.Set;
 public final class DrillFeature {
     private DrillFeature() {}
 
-    public static Feature of(NodeContext node, DrillRunner.Servers servers) {
+    public static Feature of(NodeContext node, DrillRunner.DrillActorGateway drillActors) {
         var settings = node.settings();
         var runner =
                 new DrillRunner(
                         node.reader(),
-                        settings.directory(),
-                        servers,
+                        settings.nodeDirectory(),
+                        drillActors,
                         settings.fenceAgents().agents()::containsKey,
                         Clock.systemUTC());
-        var monthly =
-                new MonthlyDrills(
+        var scheduler =
+                new DrillScheduler(
                         node.reader(),
                         node.entities(),
                         () -> Set.copyOf(node.versions().builds().values()).size() > 1,
                         settings.self().name(),
                         runner,
                         Clock.systemUTC());
-        node.notices()
-                .add(() -> runner.inProgress().stream().map(Concern::drillInProgress).toList());
+        node.statusSources()
+                .addConcernSource(() -> runner.serversInDrill().stream().map(Concern::drillInProgress).toList());
         return new Feature(
                 api -> resources(api, runner),
-                new PeriodicTask("drills", "monitor drills", runner::look),
-                new PeriodicTask("monthly-drills", "start a scheduled drill", monthly::look));
+                new PeriodicTask("drills", "monitor drills", runner::poll),
+                new PeriodicTask("monthly-drills", "start a scheduled drill", scheduler::poll));
     }
 
-    public static List<Resource> resources(ApiContext api, Drills drills) {
+    public static List<Resource> resources(ApiContext api, DrillService drills) {
         return List.of(new DrillResource(api, drills), new DrillPlanResource(api));
     }
 }

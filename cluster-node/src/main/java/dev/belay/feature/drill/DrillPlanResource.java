@@ -1,15 +1,16 @@
 package dev.belay.feature.drill;
 
+import dev.belay.model.WireName;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
 import dev.belay.decision.drill.plan.DrillPlanInput;
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Carrier;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem.Code;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
@@ -30,95 +31,95 @@ public record DrillPlanResource(ApiContext api) implements Resource {
     /**
      * What the API shows.
      *
-     * @param at the time of day; null: there are none
+     * @param timeOfDay the time of day; null: there are none
      */
     public record DrillPlanView(
-            Optional<String> at,
+            @WireName("at") Optional<String> timeOfDay,
             Optional<String> zone,
-            Optional<Boolean> switchOff,
-            List<PastDrill> last) {
+            @WireName("switchOff") Optional<Boolean> allowPowerOff,
+            @WireName("last") List<PastDrill> lastDrills) {
         /**
          * @param caller who may ask for some VMs only, and then is not told what names others
          */
         static DrillPlanView of(DrillPlan plan, Caller caller) {
             return new DrillPlanView(
-                    plan.monthly().map(time -> "%02d:%02d".formatted(time.hour(), time.minute())),
-                    plan.monthly().map(TimeOfDay::zone),
-                    plan.monthly().map(TimeOfDay::mayBeOff),
-                    plan.last().stream()
-                            .sorted(Comparator.comparing(held -> held.server().value()))
-                            .map(held ->
+                    plan.schedule().map(time -> "%02d:%02d".formatted(time.hour(), time.minute())),
+                    plan.schedule().map(TimeOfDay::zone),
+                    plan.schedule().map(TimeOfDay::allowPowerOff),
+                    plan.lastDrills().stream()
+                            .sorted(Comparator.comparing(drill -> drill.server().value()))
+                            .map(drill ->
                                     new PastDrill(
-                                            held.server(),
-                                            held.at(),
-                                            held.course(),
-                                            caller.may().isForAllVms() ? held.result() : ""))
+                                            drill.server(),
+                                            drill.at(),
+                                            drill.verdict(),
+                                            caller.permissions().isForAllVms() ? drill.result() : ""))
                             .toList());
         }
     }
 
     /** The last drill of a server. */
     public record PastDrill(
-            ServerName server, Instant at, DrillPlan.Course course, String result) {}
+            ServerName server, Instant at, @WireName("course") DrillPlan.Verdict verdict, String result) {}
 
     @Override
     public void register(RouteTable routes) {
         routes.on("showDrills", this::show);
-        routes.on("planDrills", this::plan);
-        routes.on("endDrills", this::end);
+        routes.on("planDrills", this::setSchedule);
+        routes.on("endDrills", this::removeSchedule);
     }
 
     private HttpResponse show(HttpRequest request) {
-        Query.of(request);
-        return api.show(DrillPlanView.of(api.state(Singletons.DRILLS), Caller.of(request)));
+        QueryParameters.of(request);
+        return api.respondWith(DrillPlanView.of(api.state(Singletons.DRILLS), Caller.of(request)));
     }
 
-    private HttpResponse plan(HttpRequest request) {
-        Query.of(request);
+    private HttpResponse setSchedule(HttpRequest request) {
+        QueryParameters.of(request);
         var time =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
                         "at and zone",
                         fields -> {
-                            var form = "a time of day like 03:00";
-                            var at =
+                            var expectedFormat = "a time of day like 03:00";
+                            var timeText =
                                     fields.required(
                                             "at",
                                             fields.text(
                                                     "at",
-                                                    Amounts.MOST_ZONE,
-                                                    form,
-                                                    text -> text.matches(Amounts.TIME_OF_DAY)),
-                                            form);
+                                                    Amounts.MAX_TIME_ZONE_LENGTH,
+                                                    expectedFormat,
+                                                    text -> text.matches(Amounts.TIME_OF_DAY_REGEX)),
+                                            expectedFormat);
                             return new TimeOfDay(
-                                    at.isEmpty() ? 0 : Integer.parseInt(at.split(":", -1)[0]),
-                                    at.isEmpty() ? 0 : Integer.parseInt(at.split(":", -1)[1]),
-                                    fields.text("zone", Amounts.MOST_ZONE).orElse("UTC"),
+                                    timeText.isEmpty() ? 0 : Integer.parseInt(timeText.split(":", -1)[0]),
+                                    timeText.isEmpty() ? 0 : Integer.parseInt(timeText.split(":", -1)[1]),
+                                    fields.text("zone", Amounts.MAX_TIME_ZONE_LENGTH).orElse("UTC"),
                                     fields.flag("switchOff", false));
                         });
-        return carry(request, "schedule monthly drills", Optional.of(time));
+        return submit(request, "schedule monthly drills", Optional.of(time));
     }
 
-    private HttpResponse end(HttpRequest request) {
-        Query.of(request);
-        return carry(request, "cancel monthly drills", Optional.empty());
+    private HttpResponse removeSchedule(HttpRequest request) {
+        QueryParameters.of(request);
+        return submit(request, "cancel monthly drills", Optional.empty());
     }
 
-    private HttpResponse carry(HttpRequest request, String what, Optional<TimeOfDay> monthly) {
+    private HttpResponse submit(HttpRequest request, String description, Optional<TimeOfDay> schedule) {
         var caller = Caller.of(request);
-        var wish = new DrillPlanInput.PlanDrills(monthly);
+        var command = new DrillPlanInput.PlanDrills(schedule);
         var plan =
-                api.carrier()
-                        .carry(
-                                Carrier.Wish.idempotent(what, PATH),
+                api.replyAwaiter()
+                        .await(
+                                ReplyAwaiter.RequestInfo.idempotent(description, PATH),
                                 api.entities()
                                         .request(
                                                 Singletons.DRILLS,
-                                                wish,
-                                                Optional.of(caller.asks(wish))),
-                                Carrier.byReason(
+                                                command,
+                                                Optional.of(caller.auditEvent(command))),
+                                ReplyAwaiter.mapByReason(
                                         Code.CONFLICT,
                                         "Nothing was changed. The time zone must be UTC or a name like Europe/Berlin."));
-        return Answers.json(200, DrillPlanView.of(plan, caller));
+        return Responses.json(200, DrillPlanView.of(plan, caller));
     }
 }

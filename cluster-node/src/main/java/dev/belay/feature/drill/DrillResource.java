@@ -1,54 +1,54 @@
 package dev.belay.feature.drill;
 
 import dev.belay.feature.server.NodeLookup;
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Carrier;
-import dev.belay.http.Query;
+import dev.belay.http.ReplyAwaiter;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /servers/{name}/drill}: starts a drill, and shows the last one. */
-record DrillResource(ApiContext api, Drills drills) implements Resource {
-    private static final String SWITCH_OFF = "switchOff";
+record DrillResource(ApiContext api, DrillService drills) implements Resource {
+    private static final String POWER_OFF_PARAMETER = "switchOff";
 
     @Override
     public void register(RouteTable routes) {
-        routes.onNamed("beginDrill", this::drill);
-        routes.onNamed("showDrill", this::lastDrill);
+        routes.onNamed("beginDrill", this::beginDrill);
+        routes.onNamed("showDrill", this::showLastDrill);
     }
 
-    private HttpResponse drill(String name, HttpRequest request) {
-        boolean mayBeOff = Query.of(request, SWITCH_OFF).flag(SWITCH_OFF, false);
+    private HttpResponse beginDrill(String name, HttpRequest request) {
+        boolean allowPowerOff = QueryParameters.of(request, POWER_OFF_PARAMETER).flag(POWER_OFF_PARAMETER, false);
         var server = new NodeLookup(api.reader()).server(name).name();
-        var wish =
-                new Carrier.Wish(
+        var requestInfo =
+                new ReplyAwaiter.RequestInfo(
                         "Drill for server " + server,
                         "/api/v1/servers/%s/drill".formatted(server),
                         "Retrying is safe: only one drill runs at a time",
                         true);
         var drill =
-                api.carrier()
-                        .carry(
-                                wish,
-                                drills.beginDrill(server, mayBeOff),
-                                Carrier.conflict(
+                api.replyAwaiter()
+                        .await(
+                                requestInfo,
+                                drills.beginDrill(server, allowPowerOff),
+                                ReplyAwaiter.asConflict(
                                         "The drill was not started. See the predicted outcome: belay what-if %s, or GET /api/v1/servers/%s/what-if."
                                                 .formatted(server, server)));
-        return Answers.json(202, DrillView.of(drill));
+        return Responses.json(202, DrillView.of(drill));
     }
 
-    private HttpResponse lastDrill(String name, HttpRequest request) {
-        Query.of(request);
+    private HttpResponse showLastDrill(String name, HttpRequest request) {
+        QueryParameters.of(request);
         var server = new NodeLookup(api.reader()).server(name).name();
         var caller = Caller.of(request);
-        return Answers.json(
+        return Responses.json(
                 200,
                 drills.lastDrill(server)
-                        .map(drill -> DrillView.of(drill.only(caller::mayAskFor)))
+                        .map(drill -> DrillView.of(drill.restrictedTo(caller::canAccess)))
                         .orElseGet(() -> DrillView.none(server)));
     }
 }

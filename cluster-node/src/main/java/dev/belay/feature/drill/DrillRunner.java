@@ -3,7 +3,7 @@ package dev.belay.feature.drill;
 import dev.belay.admin.ClusterReader;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.decision.drill.Drill;
-import dev.belay.decision.drill.DrillStart;
+import dev.belay.decision.drill.DrillPreconditions;
 import dev.belay.entity.Reply;
 import dev.belay.feature.status.ClusterObserver;
 import dev.belay.http.Handlers;
@@ -28,46 +28,46 @@ import org.slf4j.LoggerFactory;
  * Begins drills, and watches what becomes of them. If this node dies meanwhile, only the comparison
  * is lost: the cut ends by itself, and the journal has the failovers.
  */
-public final class DrillRunner implements Drills {
+public final class DrillRunner implements DrillService {
     private static final Logger LOG = LoggerFactory.getLogger(DrillRunner.class);
 
     /** The cluster's first version whose servers can be cut off. */
-    static final int SINCE = 2;
+    static final int MIN_CLUSTER_VERSION = 2;
 
     /** A node that was cut off often ends, and needs so long at most to join anew. */
-    private static final Duration BACK_WITHIN = Duration.ofMinutes(3);
+    private static final Duration REJOIN_TIMEOUT = Duration.ofMinutes(3);
 
     /** Asks that part of a server which cuts it off. */
-    public interface Servers {
+    public interface DrillActorGateway {
         CompletionStage<Consent> ask(
-                ServerName server, Function<ActorRef<Consent>, DrillActor.Message> question);
+                ServerName server, Function<ActorRef<Consent>, DrillActor.Message> messageFactory);
 
-        void tell(ServerName server, DrillActor.Message order);
+        void tell(ServerName server, DrillActor.Message command);
     }
 
     private final ClusterReader reader;
-    private final NodeDirectory directory;
-    private final Servers servers;
+    private final NodeDirectory nodeDirectory;
+    private final DrillActorGateway drillActors;
     private final Predicate<ServerName> hasFenceAgent;
 
     private final Clock clock;
-    private final Map<ServerName, Watched> last = new ConcurrentHashMap<>();
+    private final Map<ServerName, TrackedDrill> lastDrills = new ConcurrentHashMap<>();
 
-    private record Watched(Drill drill, TimeMark began) {
-        private boolean isAfter(Duration time) {
-            return began.isOlderThan(time);
+    private record TrackedDrill(Drill drill, TimeMark startedAt) {
+        private boolean hasElapsed(Duration duration) {
+            return startedAt.isOlderThan(duration);
         }
     }
 
     DrillRunner(
             ClusterReader reader,
-            NodeDirectory directory,
-            Servers servers,
+            NodeDirectory nodeDirectory,
+            DrillActorGateway drillActors,
             Predicate<ServerName> hasFenceAgent,
             Clock clock) {
         this.reader = reader;
-        this.directory = directory;
-        this.servers = servers;
+        this.nodeDirectory = nodeDirectory;
+        this.drillActors = drillActors;
         this.hasFenceAgent = hasFenceAgent;
 
         this.clock = clock;
@@ -75,34 +75,34 @@ public final class DrillRunner implements Drills {
 
     @Override
     public Optional<Drill> lastDrill(ServerName server) {
-        return Optional.ofNullable(last.get(server)).map(Watched::drill);
+        return Optional.ofNullable(lastDrills.get(server)).map(TrackedDrill::drill);
     }
 
     /** The drills that this node has watched to their end. */
-    List<Drill> over() {
-        return last.values().stream()
-                .map(Watched::drill)
+    List<Drill> finishedDrills() {
+        return lastDrills.values().stream()
+                .map(TrackedDrill::drill)
                 .filter(drill -> drill.stage().isOver())
                 .toList();
     }
 
     @Override
-    public CompletionStage<Reply<Drill>> beginDrill(ServerName server, boolean mayBeOff) {
+    public CompletionStage<Reply<Drill>> beginDrill(ServerName server, boolean allowPowerOff) {
 return Handlers.start(() -> {
 // Something may have happened while they were asked.
-var refusal = refusal(server, mayBeOff).or(() -> agreed(server)).or(() -> refusal(server, mayBeOff));
-return refusal.isPresent() ? Reply.conflict(refusal.get()) : new Reply.Done<>(cutOff(server));
+var refusal = refusalReason(server, allowPowerOff).or(() -> askServersForConsent(server)).or(() -> refusalReason(server, allowPowerOff));
+return refusal.isPresent() ? Reply.conflict(refusal.get()) : new Reply.Done<>(isolate(server));
 });
 }
 
     /** Why this server cannot be cut off now, as far as this node knows; empty: it can. */
-    Optional<String> refusal(ServerName server, boolean mayBeOff) {
-        return DrillStart.refusal(
+    Optional<String> refusalReason(ServerName server, boolean allowPowerOff) {
+        return DrillPreconditions.refusalReason(
                 server,
-                directory.self(),
-                reader.versionRefusal(SINCE),
-                !mayBeOff && hasFenceAgent.test(server),
-                ClusterObserver.by(reader),
+                nodeDirectory.self(),
+                reader.versionRefusal(MIN_CLUSTER_VERSION),
+                !allowPowerOff && hasFenceAgent.test(server),
+                ClusterObserver.observe(reader),
                 clock.instant());
     }
 
@@ -110,58 +110,58 @@ return refusal.isPresent() ? Reply.conflict(refusal.get()) : new Reply.Done<>(cu
      * Has the server get ready, and then asks all others, in this order (see {@link DrillActor}).
      * One that never joined has no drill, and one that is lost has forbidden this one.
      */
-    private Optional<String> agreed(ServerName server) {
-        var agreed = consent(server, DrillActor.GetReady::new);
-        for (var other : reader.nodes()) {
-            if (other.role().equals("server")
-                    && other.reachable()
-                    && !other.name().equals(server)) {
-                agreed =
-                        agreed.or(() -> consent(other.name(), DrillActor.AskFree::new));
+    private Optional<String> askServersForConsent(ServerName server) {
+        var firstRefusal = askForConsent(server, DrillActor.Prepare::new);
+        for (var node : reader.nodes()) {
+            if (node.role().equals("server")
+                    && node.reachable()
+                    && !node.name().equals(server)) {
+                firstRefusal =
+                        firstRefusal.or(() -> askForConsent(node.name(), DrillActor.CheckIdle::new));
             }
         }
-        return agreed;
+        return firstRefusal;
     }
 
-    private Optional<String> consent(
-            ServerName server, Function<ActorRef<Consent>, DrillActor.Message> question) {
-try { return Handlers.await(servers.ask(server, question)).refusal(); } catch (RuntimeException _) { return Optional.of(server + " is not responding"); }
+    private Optional<String> askForConsent(
+            ServerName server, Function<ActorRef<Consent>, DrillActor.Message> messageFactory) {
+try { return Handlers.await(drillActors.ask(server, messageFactory)).refusal(); } catch (RuntimeException _) { return Optional.of(server + " is not responding"); }
 }
 
-    private Drill cutOff(ServerName server) {
-        var seen = ClusterObserver.by(reader);
+    private Drill isolate(ServerName server) {
+        var cluster = ClusterObserver.observe(reader);
         var drill =
-                Drill.begin(
-                        DrillStart.forecast(server, seen, clock.instant()),
-                        seen.vms(),
+                Drill.start(
+                        DrillPreconditions.forecast(server, cluster, clock.instant()),
+                        cluster.vms(),
                         clock.instant());
         LOG.warn("drill started: isolating {}", server);
-        servers.tell(server, new DrillActor.CutOff());
-        last.put(server, new Watched(drill, TimeMark.now()));
+        drillActors.tell(server, new DrillActor.Isolate());
+        lastDrills.put(server, new TrackedDrill(drill, TimeMark.now()));
 
         return drill;
     }
 
-    void look() {
-        last.replaceAll((server, watched) -> {
-            if (watched.drill().stage().isOver()) {
-                return watched;
+    void poll() {
+        lastDrills.replaceAll((server, tracked) -> {
+            if (tracked.drill().stage().isOver()) {
+                return tracked;
             }
             var drill =
-                    watched.drill()
-                            .look(
-                                    ClusterObserver.by(reader),
-                                    watched.isAfter(DrillActor.LENGTH),
-                                    watched.isAfter(DrillActor.LENGTH.plus(BACK_WITHIN)));
-            if (drill.stage() != watched.drill().stage()) {
-                LOG.info("drill on {}: {}", server, drill.sentence());
+                    tracked.drill()
+                            .update(
+                                    ClusterObserver.observe(reader),
+                                    tracked.hasElapsed(DrillActor.ISOLATION_DURATION),
+                                    tracked.hasElapsed(DrillActor.ISOLATION_DURATION.plus(REJOIN_TIMEOUT)));
+            if (drill.stage() != tracked.drill().stage()) {
+                LOG.info("drill on {}: {}", server, drill.summary());
             }
-            return new Watched(drill, watched.began());
+            return new TrackedDrill(drill, tracked.startedAt());
         });
     }
 
-    List<ServerName> inProgress() {
-        return last.entrySet().stream()
+    List<ServerName> serversInDrill() {
+        return lastDrills.entrySet().stream()
                 .filter(entry -> !entry.getValue().drill().stage().isOver())
                 .map(Map.Entry::getKey)
                 .toList();

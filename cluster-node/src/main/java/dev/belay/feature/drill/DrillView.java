@@ -1,7 +1,8 @@
 package dev.belay.feature.drill;
 
+import dev.belay.model.WireName;
 import dev.belay.decision.drill.Drill;
-import dev.belay.decision.status.Fate;
+import dev.belay.decision.status.VmForecast;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.server.DrillActor;
@@ -15,17 +16,17 @@ import java.util.Optional;
  * it.
  *
  * @param stage empty: there was none
- * @param asForecast empty until it is over
+ * @param matchedForecast empty until it is over
  */
 public record DrillView(
         ServerName server,
         Optional<Drill.Stage> stage,
         Optional<Instant> startedAt,
-        Optional<Boolean> asForecast,
-        String sentence,
+        @WireName("asForecast") Optional<Boolean> matchedForecast,
+        @WireName("sentence") String summary,
         Optional<Long> secondsLeft,
-        List<TrialView> vms) {
-    public record TrialView(VmName vm, Fate forecast, Optional<Drill.Measured> measured) {}
+        List<VmResultView> vms) {
+    public record VmResultView(VmName vm, VmForecast forecast, Optional<Drill.Measurement> measured) {}
 
     static DrillView of(Drill drill) {
         return new DrillView(
@@ -33,19 +34,19 @@ public record DrillView(
                 Optional.of(drill.stage()),
                 Optional.of(drill.startedAt()),
                 Optional.of(drill.isAsForecast()).filter(_ -> drill.stage().isOver()),
-                drill.sentence(),
+                drill.summary(),
                 Optional.of(
                                 Math.max(
                                         0,
                                         Duration.between(
                                                         Instant.now(),
-                                                        drill.startedAt().plus(DrillActor.LENGTH))
+                                                        drill.startedAt().plus(DrillActor.ISOLATION_DURATION))
                                                 .toSeconds()))
                         .filter(_ -> drill.stage() == Drill.Stage.CUT),
-                drill.trials().stream()
-                        .map(trial ->
-                                new TrialView(
-                                        trial.forecast().vm(), trial.forecast(), trial.measured()))
+                drill.vmResults().stream()
+                        .map(result ->
+                                new VmResultView(
+                                        result.forecast().vm(), result.forecast(), result.measurement()))
                         .toList());
     }
 

@@ -15,8 +15,8 @@ public final class EncryptionFeature {
 
     public static Feature of(NodeContext node, Tunnel tunnel) {
         // A node that is still reading the cluster log would raise a false alarm.
-        node.notices()
-                .add(() ->
+        node.statusSources()
+                .addConcernSource(() ->
                         node.reader().isCurrent()
                                 ? EncryptionNotice.of(node.reader().state(Singletons.ENCRYPTION))
                                 : List.of());
@@ -25,7 +25,7 @@ public final class EncryptionFeature {
                 new PeriodicTask(
                         "encryption",
                         "apply the encryption settings",
-                        new EncryptionSync(node, tunnel)::look));
+                        new EncryptionSync(node, tunnel)::reconcile));
     }
 
     public static List<Resource> resources(ApiContext api) {

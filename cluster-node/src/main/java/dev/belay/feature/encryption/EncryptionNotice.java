@@ -1,6 +1,6 @@
 package dev.belay.feature.encryption;
 
-import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.status.Concern;
 import java.util.List;
 import java.util.Optional;
@@ -9,8 +9,8 @@ import java.util.Optional;
 final class EncryptionNotice {
     private EncryptionNotice() {}
 
-    static List<Concern> of(Encryption state) {
-        if (state.closed()) {
+    static List<Concern> of(EncryptionState state) {
+        if (state.plaintextClosed()) {
             return List.of();
         }
         return List.of(
@@ -19,11 +19,11 @@ final class EncryptionNotice {
                         Concern.Kind.ACCESS,
                         Concern.Urgency.NONE,
                         Optional.empty(),
-                        state.wanted()
+                        state.enabled()
                                 ? "Encryption of cluster traffic is incomplete"
                                 : "Cluster traffic is not encrypted",
                         "Anyone on the cluster network, and any user of a node, can read and change VM disks and control the cluster without logging in.",
-                        state.wanted()
+                        state.enabled()
                                 ? "Start all nodes, and run belay doctor on each."
                                 : "Run belay cluster encrypt, or keep the cluster network and the nodes private.",
                         List.of(),

@@ -1,17 +1,18 @@
 package dev.belay.feature.encryption;
 
+import dev.belay.model.WireName;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.encryption.Encryption;
-import dev.belay.decision.encryption.Encryption.NodeKey;
+import dev.belay.decision.encryption.EncryptionState;
+import dev.belay.decision.encryption.EncryptionState.NodeKey;
 import dev.belay.decision.encryption.EncryptionInput;
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Carrier;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.model.ServerName;
@@ -23,86 +24,86 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 /** {@code /cluster/encryption}: whether nodes speak encrypted to each other, and by which keys. */
 record EncryptionResource(ApiContext api) implements Resource {
     private static final String PATH = "/api/v1/cluster/encryption";
-    private static final String LOST_KEY = "lostKey";
+    private static final String LOST_KEY_PARAMETER = "lostKey";
 
     /**
      * What the API shows.
      *
-     * @param closed whether nobody is heard who speaks readably
+     * @param plaintextClosed whether nobody is heard who speaks readably
      */
-    record EncryptionView(boolean wanted, boolean closed, List<NodeSpeech> nodes) {}
+    record EncryptionView(@WireName("wanted") boolean enabled, @WireName("closed") boolean plaintextClosed, List<NodeEncryptionView> nodes) {}
 
     /**
      * A node's part in it.
      *
      * @param key null while it has told none
      */
-    record NodeSpeech(
+    record NodeEncryptionView(
             ServerName name,
             boolean reachable,
             Optional<String> key,
             boolean encrypted,
-            boolean closed) {
-        static NodeSpeech of(NodeInfo node, Optional<NodeKey> told) {
-            return new NodeSpeech(
+            @WireName("closed") boolean plaintextClosed) {
+        static NodeEncryptionView of(NodeInfo node, Optional<NodeKey> publishedKey) {
+            return new NodeEncryptionView(
                     node.name(),
                     node.reachable(),
-                    told.map(NodeKey::key),
-                    told.filter(NodeKey::speaks).isPresent(),
-                    told.filter(NodeKey::closed).isPresent());
+                    publishedKey.map(NodeKey::key),
+                    publishedKey.filter(NodeKey::sendsEncrypted).isPresent(),
+                    publishedKey.filter(NodeKey::plaintextClosed).isPresent());
         }
     }
 
     @Override
     public void register(RouteTable routes) {
         routes.on("showEncryption", this::show);
-        routes.on("encrypt", this::begin);
-        routes.on("endEncryption", this::end);
-        routes.onNamed("renewKey", this::renew);
+        routes.on("encrypt", this::enable);
+        routes.on("endEncryption", this::disable);
+        routes.onNamed("renewKey", this::renewKey);
     }
 
     private HttpResponse show(HttpRequest request) {
-        Query.of(request);
-        return api.show(view(api.state(Singletons.ENCRYPTION)));
+        QueryParameters.of(request);
+        return api.respondWith(view(api.state(Singletons.ENCRYPTION)));
     }
 
-    private HttpResponse begin(HttpRequest request) {
-        Query.of(request);
-        return carry(request, "enable encryption", new EncryptionInput.Choose(true));
+    private HttpResponse enable(HttpRequest request) {
+        QueryParameters.of(request);
+        return submit(request, "enable encryption", new EncryptionInput.SetEnabled(true));
     }
 
-    private HttpResponse end(HttpRequest request) {
-        return carry(
+    private HttpResponse disable(HttpRequest request) {
+        return submit(
                 request,
                 "disable encryption",
-                Query.of(request, LOST_KEY)
-                        .text(LOST_KEY)
-                        .map(this::withoutKey)
-                        .orElseGet(() -> new EncryptionInput.Choose(false)));
+                QueryParameters.of(request, LOST_KEY_PARAMETER)
+                        .text(LOST_KEY_PARAMETER)
+                        .map(this::forgetKeyCommand)
+                        .orElseGet(() -> new EncryptionInput.SetEnabled(false)));
     }
 
     /** Who is off would not know the new key, and not hear the node by it. */
-    private HttpResponse renew(String name, HttpRequest request) {
-        Query.of(request);
-        var node = known(name);
-        var away =
+    private HttpResponse renewKey(String name, HttpRequest request) {
+        QueryParameters.of(request);
+        var node = requireNode(name);
+        var unreachable =
                 api.reader().nodes().stream()
-                        .filter(one -> !one.reachable())
-                        .map(one -> one.name().value())
+                        .filter(member -> !member.reachable())
+                        .map(member -> member.name().value())
                         .toList();
-        if (!away.isEmpty()) {
+        if (!unreachable.isEmpty()) {
             throw new ProblemException(
                     Code.CONFLICT,
                     "Cannot distribute a new key while nodes are unreachable: %s. Nothing was changed."
-                            .formatted(String.join(", ", away)),
+                            .formatted(String.join(", ", unreachable)),
                     "Try again when all nodes are up, or remove the unreachable nodes first: belay server remove");
         }
-        return carry(request, "rotate key of " + name, new EncryptionInput.RenewKey(node.name()));
+        return submit(request, "rotate key of " + name, new EncryptionInput.RenewKey(node.name()));
     }
 
-    private NodeInfo known(String name) {
+    private NodeInfo requireNode(String name) {
         return api.reader().nodes().stream()
-                .filter(one -> one.name().value().equals(name))
+                .filter(member -> member.name().value().equals(name))
                 .findFirst()
                 .orElseThrow(() ->
                         new ProblemException(
@@ -112,8 +113,8 @@ record EncryptionResource(ApiContext api) implements Resource {
     }
 
     /** A node that runs would not hear what others say to it readably. */
-    private EncryptionInput withoutKey(String name) {
-        var node = known(name);
+    private EncryptionInput forgetKeyCommand(String name) {
+        var node = requireNode(name);
         if (node.reachable()) {
             throw new ProblemException(
                     Code.CONFLICT,
@@ -124,26 +125,26 @@ record EncryptionResource(ApiContext api) implements Resource {
         return new EncryptionInput.ForgetKey(node.name());
     }
 
-    private HttpResponse carry(HttpRequest request, String what, EncryptionInput wish) {
-        var after =
-                api.carrier()
-                        .carry(
-                                Carrier.Wish.idempotent(what, PATH),
+    private HttpResponse submit(HttpRequest request, String description, EncryptionInput command) {
+        var state =
+                api.replyAwaiter()
+                        .await(
+                                ReplyAwaiter.RequestInfo.idempotent(description, PATH),
                                 api.entities()
                                         .request(
                                                 Singletons.ENCRYPTION,
-                                                wish,
-                                                Optional.of(Caller.of(request).asks(wish))),
-                                Carrier.conflict("Nothing was changed."));
-        return Answers.json(200, view(after));
+                                                command,
+                                                Optional.of(Caller.of(request).auditEvent(command))),
+                                ReplyAwaiter.asConflict("Nothing was changed."));
+        return Responses.json(200, view(state));
     }
 
-    private EncryptionView view(Encryption state) {
+    private EncryptionView view(EncryptionState state) {
         return new EncryptionView(
-                state.wanted(),
-                state.closed(),
+                state.enabled(),
+                state.plaintextClosed(),
                 api.reader().nodes().stream()
-                        .map(node -> NodeSpeech.of(node, state.of(node.name())))
+                        .map(node -> NodeEncryptionView.of(node, state.keyOf(node.name())))
                         .toList());
     }
 }

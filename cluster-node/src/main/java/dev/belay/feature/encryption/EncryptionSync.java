@@ -5,7 +5,7 @@ import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.encryption.EncryptionInput;
 import dev.belay.decision.membership.MemberList.Member;
 import dev.belay.entity.Reply;
@@ -31,77 +31,77 @@ import org.slf4j.LoggerFactory;
  */
 final class EncryptionSync {
     private static final Logger LOG = LoggerFactory.getLogger(EncryptionSync.class);
-    private static final Duration ANSWER = Duration.ofSeconds(3);
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
 
     /** The cluster's version from which on its nodes understand this. */
-    static final int SINCE = 2;
+    static final int MIN_CLUSTER_VERSION = 2;
 
     /** Before this cluster version, a container may roll back to an image without WireGuard. */
-    private static final int CONTAINERS_ENCRYPT = 4;
+    private static final int CONTAINER_MIN_CLUSTER_VERSION = 4;
 
     private final EntityRequests entities;
-    private final NodeDirectory directory;
+    private final NodeDirectory nodeDirectory;
     private final ClusterModel model;
     private final RaftJournal journal;
     private final Tunnel tunnel;
-    private final boolean isConfigured;
-    private final RemovedPeers farewells = new RemovedPeers(); // Of the looks' thread only.
+    private final boolean isEnabledInSettings;
+    private final RemovedPeers removedPeers = new RemovedPeers(); // Of the looks' thread only.
 
     EncryptionSync(NodeContext node, Tunnel tunnel) {
         this.entities = node.entities();
-        this.directory = node.settings().directory();
+        this.nodeDirectory = node.settings().nodeDirectory();
         this.model = node.model();
         this.journal = node.journal();
         this.tunnel = tunnel;
-        this.isConfigured = node.settings().isOn("tunnel.encrypt");
+        this.isEnabledInSettings = node.settings().isEnabled("tunnel.encrypt");
     }
 
-    void look() throws InterruptedException {
-        var known = model.state(Singletons.ENCRYPTION);
-        var self = directory.self();
-        var nodes = nodes(self);
-        if (journal.version() < SINCE) {
+    void reconcile() throws InterruptedException {
+        var state = model.state(Singletons.ENCRYPTION);
+        var self = nodeDirectory.self();
+        var nodes = memberNames(self);
+        if (journal.version() < MIN_CLUSTER_VERSION) {
             return;
         }
-        if (known.changes() == 0) {
+        if (state.version() == 0) {
             // Nobody pays for what nobody has asked for.
-            if (tunnel.begins() || (isConfigured && journal.version() >= CONTAINERS_ENCRYPT)) {
-                say(new EncryptionInput.Begin());
+            if (tunnel.isFoundingEncryptedCluster() || (isEnabledInSettings && journal.version() >= CONTAINER_MIN_CLUSTER_VERSION)) {
+                submit(new EncryptionInput.EnableByDefault());
             }
             return;
         }
-        var others =
+        var peers =
                 nodes.stream()
                         .filter(node -> !node.equals(self))
                         .collect(Collectors.toCollection(HashSet::new));
-        boolean allRead = others.stream().allMatch(model::isReachable);
-        others.addAll(farewells.look(tunnel.removed(known, nodes), this::voters));
-        tunnel.follow(self, known, others, allRead);
-        var told = tunnel.told(self, others.size(), known.wanted());
-        if (told.isPresent() && !known.of(self).equals(told)) {
-            say(new EncryptionInput.Tell(told.get()));
+        boolean allPeersReachable = peers.stream().allMatch(model::isReachable);
+        peers.addAll(removedPeers.poll(tunnel.removedPeers(state, nodes), this::voters));
+        tunnel.advance(self, state, peers, allPeersReachable);
+        var localKey = tunnel.nodeKey(self, peers.size(), state.enabled());
+        if (localKey.isPresent() && !state.keyOf(self).equals(localKey)) {
+            submit(new EncryptionInput.PublishKey(localKey.get()));
         } else if (journal.isLeader()
-                && known.wanted()
-                && !known.closed()
-                && known.isSpokenBy(nodes)) {
-            say(new EncryptionInput.Close(nodes));
+                && state.enabled()
+                && !state.plaintextClosed()
+                && state.areAllSendingEncrypted(nodes)) {
+            submit(new EncryptionInput.ClosePlaintextPorts(nodes));
         }
     }
 
     /** A node that was removed may still lead the journal, and has to reach who joined since. */
-    private List<ServerName> nodes(ServerName self) {
-        var roster = model.state(Singletons.MEMBERS);
-        return roster.isFounded() && roster.node(self).isEmpty()
-                ? roster.nodes().stream().map(Member::name).toList()
-                : directory.nodes().stream().map(Node::name).toList();
+    private List<ServerName> memberNames(ServerName self) {
+        var members = model.state(Singletons.MEMBERS);
+        return members.isFounded() && members.node(self).isEmpty()
+                ? members.nodes().stream().map(Member::name).toList()
+                : nodeDirectory.nodes().stream().map(Node::name).toList();
     }
 
     private Optional<Set<String>> voters() {
         try {
             return Optional.of(
-                    journal.voting()
+                    journal.votingNodes()
                             .toCompletableFuture()
-                            .get(ANSWER.toMillis(), TimeUnit.MILLISECONDS));
+                            .get(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));
         } catch (ExecutionException | TimeoutException _) {
             return Optional.empty();
         } catch (InterruptedException _) {
@@ -110,13 +110,13 @@ final class EncryptionSync {
         }
     }
 
-    private void say(EncryptionInput input) throws InterruptedException {
+    private void submit(EncryptionInput input) throws InterruptedException {
         try {
             var reply =
                     entities.request(Singletons.ENCRYPTION, input, Optional.empty())
                             .toCompletableFuture()
-                            .get(ANSWER.toMillis(), TimeUnit.MILLISECONDS);
-            if (reply instanceof Reply.Refused<Encryption> refused) {
+                            .get(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+            if (reply instanceof Reply.Refused<EncryptionState> refused) {
                 LOG.error("cannot encrypt this node's cluster traffic: {}", refused.message());
             }
         } catch (ExecutionException | TimeoutException e) {

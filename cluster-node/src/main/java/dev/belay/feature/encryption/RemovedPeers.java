@@ -11,10 +11,10 @@ import java.util.function.Supplier;
  */
 final class RemovedPeers {
     /** A node that is out asks each second, and then takes its leave within some more. */
-    private static final int LOOKS = 20;
+    private static final int GRACE_POLLS = 20;
 
-    private Set<ServerName> leaving = Set.of();
-    private int looks;
+    private Set<ServerName> previouslyRemoved = Set.of();
+    private int elapsedPolls;
 
     /**
      * Looks once, as somebody has to do each second.
@@ -24,16 +24,16 @@ final class RemovedPeers {
      *     nobody says so. It is asked only if somebody was removed
      * @return who is still to be heard
      */
-    Set<ServerName> look(Set<ServerName> removed, Supplier<Optional<Set<String>>> voters) {
-        boolean isOver =
+    Set<ServerName> poll(Set<ServerName> removed, Supplier<Optional<Set<String>>> voters) {
+        boolean noLongerVoting =
                 !removed.isEmpty()
                         && voters.get()
-                                .filter(counted ->
+                                .filter(voterNames ->
                                         removed.stream()
-                                                .noneMatch(node -> counted.contains(node.value())))
+                                                .noneMatch(node -> voterNames.contains(node.value())))
                                 .isPresent();
-        looks = isOver && removed.equals(leaving) ? looks + 1 : 0;
-        leaving = removed;
-        return looks > LOOKS ? Set.of() : removed;
+        elapsedPolls = noLongerVoting && removed.equals(previouslyRemoved) ? elapsedPolls + 1 : 0;
+        previouslyRemoved = removed;
+        return elapsedPolls > GRACE_POLLS ? Set.of() : removed;
     }
 }

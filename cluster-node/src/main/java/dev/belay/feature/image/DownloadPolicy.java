@@ -13,11 +13,11 @@ import java.util.stream.Stream;
  * Decides where a node may download from. Services on the nodes and their links often trust a
  * client because of its address, and a user's URL must not borrow that trust.
  *
- * @param nodes addresses of this machine and the other nodes. All ports are refused, because
+ * @param nodeAddresses addresses of this machine and the other nodes. All ports are refused, because
  *     replication uses ephemeral ones
- * @param apis the nodes' advertised API endpoints, which may be on a proxy
+ * @param apiEndpoints the nodes' advertised API endpoints, which may be on a proxy
  */
-record DownloadPolicy(List<InetAddress> nodes, List<InetSocketAddress> apis) {
+record DownloadPolicy(List<InetAddress> nodeAddresses, List<InetSocketAddress> apiEndpoints) {
     /** The IPv4-mapped, IPv4-compatible and NAT64 prefixes, which an IPv4 address follows. */
     private static final Set<String> IPV4_PREFIXES =
             Set.of(
@@ -26,7 +26,7 @@ record DownloadPolicy(List<InetAddress> nodes, List<InetSocketAddress> apis) {
                     "0064ff9b0000000000000000");
 
     /** Cloud metadata services outside the link-local ranges. */
-    private static final List<InetAddress> METADATA =
+    private static final List<InetAddress> METADATA_ADDRESSES =
             Stream.of("100.100.100.200", "168.63.129.16", "fd00:ec2::254", "fd20:ce::254")
                     .map(InetAddress::ofLiteral)
                     .toList();
@@ -34,25 +34,25 @@ record DownloadPolicy(List<InetAddress> nodes, List<InetSocketAddress> apis) {
     /**
      * Returns the kind of a refused target, such as "a loopback address"; empty if it is allowed.
      */
-    Optional<String> refusal(InetSocketAddress target) {
-        var address = unwrap(target.getAddress());
+    Optional<String> forbiddenAddressKind(InetSocketAddress target) {
+        var address = unwrapIpv4(target.getAddress());
         if (address.isLoopbackAddress()) {
             return Optional.of("a loopback address");
         }
-        if (address.isLinkLocalAddress() || METADATA.contains(address)) {
+        if (address.isLinkLocalAddress() || METADATA_ADDRESSES.contains(address)) {
             return Optional.of("a link-local or cloud metadata address");
         }
         if (address.isMulticastAddress()
                 || (address instanceof Inet4Address && address.getAddress()[0] == 0)) {
             return Optional.of("a wildcard or multicast address");
         }
-        return nodes.contains(address)
-                        || apis.contains(new InetSocketAddress(address, target.getPort()))
+        return nodeAddresses.contains(address)
+                        || apiEndpoints.contains(new InetSocketAddress(address, target.getPort()))
                 ? Optional.of("an address of a cluster node")
                 : Optional.empty();
     }
 
-    private static InetAddress unwrap(InetAddress address) {
+    private static InetAddress unwrapIpv4(InetAddress address) {
         var bytes = address.getAddress();
         if (bytes.length == 4
                 || address.isLoopbackAddress()

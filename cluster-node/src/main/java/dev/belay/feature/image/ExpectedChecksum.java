@@ -2,20 +2,20 @@ package dev.belay.feature.image;
 
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import java.io.IOException;
 import java.util.Locale;
 import java.util.Optional;
 
 /** The SHA-256 that an image's source file must have, if the user gave one. */
 record ExpectedChecksum(Optional<String> sha256) {
-    static ExpectedChecksum of(Query query) {
+    static ExpectedChecksum of(QueryParameters query) {
         var text = query.text("sha256");
         if (text.isPresent() && !text.get().matches("[0-9a-fA-F]{64}")) {
             throw new ProblemException(
                     Problem.Code.INVALID_PARAMETER,
                     "Parameter 'sha256' must be 64 hexadecimal digits, not '%s'. Nothing was changed."
-                            .formatted(Query.shown(text.get())),
+                            .formatted(QueryParameters.toDisplayText(text.get())),
                     "Copy the publisher's SHA-256 checksum, without the file name.");
         }
         return new ExpectedChecksum(text.map(hex -> hex.toLowerCase(Locale.ROOT)));

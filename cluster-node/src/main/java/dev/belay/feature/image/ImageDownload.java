@@ -22,7 +22,7 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
         InetAddress[] resolve(String host) throws UnknownHostException;
     }
 
-    static Optional<URI> webAddress(String text) {
+    static Optional<URI> parseHttpUrl(String text) {
         try {
             return Optional.of(new URI(text))
                     .filter(uri ->
@@ -45,37 +45,37 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
     PinnedHttpClient.Response open(URI url, boolean allowLocal)
             throws IOException, InterruptedException {
         var policy = policy();
-        var first = target(url);
-        var current = url;
+        var initialTarget = resolveTarget(url);
+        var currentUrl = url;
         for (int redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
-            var target = redirects == 0 ? first : target(current);
-            var refusal = policy.refusal(target);
-            if (refusal.isPresent() && !(allowLocal && target.equals(first))) {
+            var target = redirects == 0 ? initialTarget : resolveTarget(currentUrl);
+            var forbiddenKind = policy.forbiddenAddressKind(target);
+            if (forbiddenKind.isPresent() && !(allowLocal && target.equals(initialTarget))) {
                 throw new IOException(
                         "it %s to %s port %d, which is %s. Upload the file instead, or have an admin download directly from that address with --allow-local"
                                 .formatted(
                                         redirects == 0 ? "resolves" : "redirects",
                                         target.getAddress().getHostAddress(),
                                         target.getPort(),
-                                        refusal.get()));
+                                        forbiddenKind.get()));
             }
-            var response = client.get(current, target);
+            var response = client.get(currentUrl, target);
             if (response.status() == 200) {
                 return response;
             }
             response.close();
-            current = redirect(current, response);
+            currentUrl = redirectLocation(currentUrl, response);
         }
         throw new IOException("it redirects more than %d times".formatted(MAX_REDIRECTS));
     }
 
-    private static URI redirect(URI from, PinnedHttpClient.Response response) throws IOException {
+    private static URI redirectLocation(URI from, PinnedHttpClient.Response response) throws IOException {
         if (response.status() / 100 != 3 || response.location().isEmpty()) {
             throw new IOException("the web server answered with HTTP status " + response.status());
         }
         try {
             var location = new URI(response.location().get().replace(" ", "%20"));
-            return webAddress(from.resolve(location).toString())
+            return parseHttpUrl(from.resolve(location).toString())
                     .filter(next ->
                             from.getScheme().equals("http") || next.getScheme().equals("https"))
                     .orElseThrow(() ->
@@ -86,7 +86,7 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
         }
     }
 
-    private InetSocketAddress target(URI url) throws IOException {
+    private InetSocketAddress resolveTarget(URI url) throws IOException {
         try {
             return new InetSocketAddress(resolver.resolve(url.getHost())[0], port(url));
         } catch (UnknownHostException e) {
@@ -103,21 +103,21 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
         NetworkInterface.networkInterfaces()
                 .flatMap(NetworkInterface::inetAddresses)
                 .forEach(addresses::add);
-        var apis = new ArrayList<InetSocketAddress>();
+        var apiEndpoints = new ArrayList<InetSocketAddress>();
         for (var node : nodes) {
             addresses.addAll(addressesOf(node.address()));
-            webAddress(node.api())
+            parseHttpUrl(node.api())
                     .ifPresent(api ->
                             addressesOf(api.getHost())
                                     .forEach(address ->
-                                            apis.add(new InetSocketAddress(address, port(api)))));
+                                            apiEndpoints.add(new InetSocketAddress(address, port(api)))));
         }
-        return new DownloadPolicy(addresses, apis);
+        return new DownloadPolicy(addresses, apiEndpoints);
     }
 
-    private List<InetAddress> addressesOf(String node) {
+    private List<InetAddress> addressesOf(String host) {
         try {
-            return List.of(resolver.resolve(node));
+            return List.of(resolver.resolve(host));
         } catch (UnknownHostException _) {
             // The name of a stopped container does not resolve, which must not block downloads.
             return List.of();

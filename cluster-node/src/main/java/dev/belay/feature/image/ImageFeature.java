@@ -11,7 +11,7 @@ import java.util.Optional;
 /** Wires up cluster images. */
 public final class ImageFeature {
     /** The first cluster version that has images. */
-    static final int SINCE = 2;
+    static final int MIN_CLUSTER_VERSION = 2;
 
     private ImageFeature() {}
 
@@ -31,8 +31,8 @@ public final class ImageFeature {
                                         "images",
                                         "sync images",
                                         () -> {
-                                            transfers.ifPresent(ImageTransfer::sweep);
-                                            sync.look();
+                                            transfers.ifPresent(ImageTransfer::deleteLeftovers);
+                                            sync.reconcile();
                                         }))
                         .toList());
     }

@@ -2,16 +2,16 @@ package dev.belay.feature.image;
 
 import dev.belay.http.Handlers;
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.image.ImageInput;
 import dev.belay.decision.image.Images;
 import dev.belay.entity.Reply;
 import dev.belay.feature.NodeContext;
 import dev.belay.job.ImageJobs;
-import dev.belay.job.Progress;
+import dev.belay.job.ProgressLine;
 import dev.belay.model.ClusterImage;
 import dev.belay.replica.HypervisorException;
-import dev.belay.replica.ServerLook;
+import dev.belay.replica.ServerInspector;
 import java.time.Instant;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -22,9 +22,9 @@ import org.apache.pekko.stream.javadsl.Source;
 /** Copies a file into this server's image store, then records the image in the cluster log. */
 record ImageImport(NodeContext node) implements ImageResource.Importer {
     @Override
-    public CompletionStage<Reply<Source<Progress, ?>>> add(String name, String file, Asked by) {
-        var refusal = node.reader().versionRefusal(ImageFeature.SINCE);
-        var images = node.hypervisor().map(ServerLook::images).orElse(null);
+    public CompletionStage<Reply<Source<ProgressLine, ?>>> add(String name, String file, RequestAudited audit) {
+        var refusal = node.reader().versionRefusal(ImageFeature.MIN_CLUSTER_VERSION);
+        var images = node.hypervisor().map(ServerInspector::images).orElse(null);
         if (refusal.isPresent() || !(images instanceof ImageJobs jobs)) {
             return CompletableFuture.completedFuture(
                     Reply.conflict(
@@ -32,10 +32,10 @@ record ImageImport(NodeContext node) implements ImageResource.Importer {
                                     "%s is a witness and does not store images. Send the request to a server that has the file"
                                             .formatted(node.settings().self().name()))));
         }
-        var job = jobs.add(name, file, image -> record(image, by));
+        var job = jobs.add(name, file, image -> recordImage(image, audit));
         return Handlers.start(() -> {
             try {
-                return new Reply.Done<>(Handlers.await(job).progress());
+                return new Reply.Done<>(Handlers.await(job).updates());
             } catch (HypervisorException e) {
                 return Reply.conflict(String.valueOf(e.getMessage()));
             }
@@ -43,19 +43,19 @@ record ImageImport(NodeContext node) implements ImageResource.Importer {
     }
 
     /** Returns why the cluster refused the image. Blocks. */
-    private Optional<String> record(ClusterImage image, Asked by) {
-        var now = new Asked(Instant.now(), by.who(), by.from(), by.with(), by.what());
+    private Optional<String> recordImage(ClusterImage image, RequestAudited audit) {
+        var auditWithCurrentTime = new RequestAudited(Instant.now(), audit.principal(), audit.clientAddress(), audit.authMethod(), audit.requestType());
         try {
             var reply =
                     node.entities()
                             .request(
                                     Singletons.IMAGES,
                                     new ImageInput.AddImage(image),
-                                    Optional.of(now))
+                                    Optional.of(auditWithCurrentTime))
                             .toCompletableFuture()
                             .join();
-            return reply instanceof Reply.Refused<Images>(_, var why)
-                    ? Optional.of(why)
+            return reply instanceof Reply.Refused<Images>(_, var reason)
+                    ? Optional.of(reason)
                     : Optional.empty();
         } catch (CompletionException e) {
             throw new HypervisorException(

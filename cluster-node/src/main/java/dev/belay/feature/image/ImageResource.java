@@ -1,31 +1,32 @@
 package dev.belay.feature.image;
 
+import dev.belay.model.WireName;
 import dev.belay.http.Handlers;
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.image.ImageInput;
 import dev.belay.decision.image.ImageUsers;
 import dev.belay.decision.image.Images;
 import dev.belay.entity.Reply;
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Carrier;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.HttpApi;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.http.Tasks;
-import dev.belay.job.Progress;
+import dev.belay.http.TaskRegistry;
+import dev.belay.job.ProgressLine;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.server.ServerDesk;
-import dev.belay.tls.Trust;
+import dev.belay.server.ServerQueryHandler;
+import dev.belay.tls.ClientTls;
 import java.net.InetAddress;
 import java.util.Comparator;
 import java.util.List;
@@ -42,12 +43,12 @@ import org.apache.pekko.stream.javadsl.Source;
 public record ImageResource(ApiContext api, Importer importer, Optional<ImageTransfer> transfers)
         implements Resource {
     private static final String PATH = "/api/v1/images";
-    private static final String EXISTING = "List images: belay image list, or GET " + PATH;
+    private static final String LIST_IMAGES_HINT = "List images: belay image list, or GET " + PATH;
 
     /** Makes a cluster image from a file on this server. */
     public interface Importer {
         /** The stream reports progress; closing it cancels the import. */
-        CompletionStage<Reply<Source<Progress, ?>>> add(String name, String file, Asked by);
+        CompletionStage<Reply<Source<ProgressLine, ?>>> add(String name, String file, RequestAudited audit);
     }
 
     /**
@@ -59,69 +60,69 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
      */
     public record ImageView(
             String name,
-            boolean medium,
+            @WireName("medium") boolean iso,
             int sizeMiB,
             long bytes,
             String sha256,
             List<ServerName> servers,
-            List<LackingServer> lacking,
+            @WireName("lacking") List<MissingCopy> missingOn,
             List<VmName> vms) {}
 
     /**
      * A server that answers and does not have the image whole.
      *
-     * @param why for people
+     * @param reason for people
      */
-    public record LackingServer(ServerName server, String why) {}
+    public record MissingCopy(ServerName server, @WireName("why") String reason) {}
 
     @Override
     public void register(RouteTable routes) {
         routes.on("listImages", this::list);
         routes.onNamed("addImage", this::add);
-        routes.onNamed(HttpApi.UPLOAD, this::upload);
+        routes.onNamed(HttpApi.UPLOAD_OPERATION_ID, this::upload);
         routes.onNamed("removeImage", this::remove);
     }
 
     private HttpResponse list(HttpRequest request) {
-        Query.of(request);
+        QueryParameters.of(request);
         var caller = Caller.of(request);
-        var copies = copies();
-        return Answers.json(
+        var problemsByServer = queryImageProblems();
+        return Responses.json(
                 200,
                 api.state(Singletons.IMAGES).all().stream()
-                        .map(image -> view(image, copies, caller::mayAskFor))
+                        .map(image -> view(image, problemsByServer, caller::canAccess))
                         .toList(),
-                Answers.current(api.reader().isCurrent()));
+                Responses.currentHeader(api.reader().isCurrent()));
     }
 
     private ImageView view(
             ClusterImage image,
-            Map<ServerName, Map<String, String>> copies,
-            Predicate<VmName> isSeen) {
+            Map<ServerName, Map<String, String>> problemsByServer,
+            Predicate<VmName> canAccess) {
         var servers =
-                copies.keySet().stream().sorted(Comparator.comparing(ServerName::value)).toList();
+                problemsByServer.keySet().stream().sorted(Comparator.comparing(ServerName::value)).toList();
         return new ImageView(
                 image.name(),
-                image.medium(),
+                image.iso(),
                 image.sizeMiB(),
                 image.bytes(),
-                image.sum(),
-                servers.stream().filter(server -> why(copies, server, image).isEmpty()).toList(),
+                image.checksum(),
+                servers.stream().filter(server -> missingReason(problemsByServer, server, image).isEmpty()).toList(),
                 servers.stream()
-                        .filter(server -> !why(copies, server, image).isEmpty())
-                        .map(server -> new LackingServer(server, why(copies, server, image)))
+                        .filter(server -> !missingReason(problemsByServer, server, image).isEmpty())
+                        .map(server -> new MissingCopy(server, missingReason(problemsByServer, server, image)))
                         .toList(),
-                ImageUsers.of(image, api.reader().vms()).stream().filter(isSeen).toList());
+                ImageUsers.of(image, api.reader().vms()).stream().filter(canAccess).toList());
     }
 
-    private static String why(
-            Map<ServerName, Map<String, String>> copies, ServerName server, ClusterImage image) {
-        return copies.getOrDefault(server, Map.of())
+    private static String missingReason(
+            Map<ServerName, Map<String, String>> problemsByServer, ServerName server, ClusterImage image) {
+        return problemsByServer.getOrDefault(server, Map.of())
                 .getOrDefault(image.reference(), "not transferred yet");
     }
 
     private HttpResponse add(String name, HttpRequest request) {
-        var query = Query.of(request, "from", "url", "sha256", "allowLocal");
+        var query = QueryParameters.of(request, "from", "url", "sha256", "allowLocal");
         if (query.text("url").isPresent()) {
             return download(name, query, request);
         }
@@ -131,7 +132,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                     "Parameter 'allowLocal' applies only to 'url'. Nothing was changed.",
                     "Remove it.");
         }
-        var expected = ExpectedChecksum.of(query);
+        var expectedChecksum = ExpectedChecksum.of(query);
         var file =
                 query.text("from")
                         .filter(path -> path.startsWith("/"))
@@ -140,19 +141,19 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                         Code.INVALID_PARAMETER,
                                         "Parameter 'from' must be the absolute path of a file on the server that receives the request. Nothing was changed.",
                                         "For example: ?from=/srv/debian.qcow2"));
-        var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
-        refuseName(name);
-        Source<Progress, ?> lines =
-                expected.sha256().isPresent()
-                        ? new RemoteImages(importer, transfers, expected).verify(name, file, by)
-                        : RemoteImages.progress(api.carrier().within(importer.add(name, file, by)));
-        return api.tasks().answer(request, "Add image " + name, Optional.empty(), lines);
+        var audit = Caller.of(request).auditEventForType(ImageInput.AddImage.class);
+        validateName(name);
+        Source<ProgressLine, ?> progress =
+                expectedChecksum.sha256().isPresent()
+                        ? new ImageIngestion(importer, transfers, expectedChecksum).verifyAndAdd(name, file, audit)
+                        : ImageIngestion.progressOrThrow(api.replyAwaiter().awaitWithTimeout(importer.add(name, file, audit)));
+        return api.tasks().trackAndRespond(request, "Add image " + name, Optional.empty(), progress);
     }
 
-    private HttpResponse download(String name, Query query, HttpRequest request) {
+    private HttpResponse download(String name, QueryParameters query, HttpRequest request) {
         var url =
                 query.text("url")
-                        .flatMap(ImageDownload::webAddress)
+                        .flatMap(ImageDownload::parseHttpUrl)
                         .filter(_ -> query.text("from").isEmpty())
                         .orElseThrow(() ->
                                 new ProblemException(
@@ -160,55 +161,55 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                         "Parameter 'url' must be an HTTP or HTTPS address without credentials, and cannot be combined with 'from'. Nothing was changed.",
                                         "Download other addresses yourself, and upload the file."));
         boolean allowLocal = query.flag("allowLocal", false);
-        if (allowLocal && !Caller.of(request).may().role().includes(Role.ADMIN)) {
+        if (allowLocal && !Caller.of(request).permissions().role().includes(Role.ADMIN)) {
             throw new ProblemException(
                     Caller.forbidden("Downloading from a local address requires the role admin"));
         }
-        var expected = ExpectedChecksum.of(query);
+        var expectedChecksum = ExpectedChecksum.of(query);
         var download =
                 new ImageDownload(
-                        new PinnedHttpClient(Tasks.materializer(request), Trust::ofThisMachine),
+                        new PinnedHttpClient(TaskRegistry.materializer(request), ClientTls::systemDefault),
                         InetAddress::getAllByName,
                         api.reader().nodes());
-        var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
-        refuseName(name);
+        var audit = Caller.of(request).auditEventForType(ImageInput.AddImage.class);
+        validateName(name);
         return api.tasks()
-                .answer(
+                .trackAndRespond(
                         request,
                         "Download image " + name,
                         Optional.empty(),
-                        new RemoteImages(importer, transfers, expected)
-                                .download(name, download, url, allowLocal, by));
+                        new ImageIngestion(importer, transfers, expectedChecksum)
+                                .downloadAndAdd(name, download, url, allowLocal, audit));
     }
 
     private HttpResponse upload(String name, HttpRequest request) {
-        var expected = ExpectedChecksum.of(Query.of(request, "sha256"));
-        var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
-        refuseName(name);
-        var lines = new RemoteImages(importer, transfers, expected).upload(name, request, by);
-        return api.tasks().answer(request, "Add image " + name, Optional.empty(), lines);
+        var expectedChecksum = ExpectedChecksum.of(QueryParameters.of(request, "sha256"));
+        var audit = Caller.of(request).auditEventForType(ImageInput.AddImage.class);
+        validateName(name);
+        var progress = new ImageIngestion(importer, transfers, expectedChecksum).receiveAndAdd(name, request, audit);
+        return api.tasks().trackAndRespond(request, "Add image " + name, Optional.empty(), progress);
     }
 
-    private void refuseName(String name) {
-        if (!ClusterImage.NAME.matcher(name).matches()) {
+    private void validateName(String name) {
+        if (!ClusterImage.NAME_PATTERN.matcher(name).matches()) {
             throw new ProblemException(
                     Code.INVALID_PARAMETER,
                     "Invalid image name '%s': use 1 to 60 letters, digits, '.', '_' or '-', starting with a letter or digit. Nothing was changed."
-                            .formatted(Query.shown(name)),
+                            .formatted(QueryParameters.toDisplayText(name)),
                     "Choose another name: belay image add <file> --as <name>");
         }
-        refuseIfThere(name);
+        refuseIfExists(name);
     }
 
     /** An image that no server has any more can be brought back, with the same bytes. */
-    private void refuseIfThere(String name) {
-        var known = api.state(Singletons.IMAGES).find(name);
-        if (known.isEmpty()) {
+    private void refuseIfExists(String name) {
+        var existing = api.state(Singletons.IMAGES).find(name);
+        if (existing.isEmpty()) {
             return;
         }
-        var copies = copies();
-        if (copies.keySet().stream()
-                .anyMatch(server -> why(copies, server, known.get()).isEmpty())) {
+        var problemsByServer = queryImageProblems();
+        if (problemsByServer.keySet().stream()
+                .anyMatch(server -> missingReason(problemsByServer, server, existing.get()).isEmpty())) {
             throw new ProblemException(
                     Code.CONFLICT,
                     "Image '%s' already exists. Nothing was changed.".formatted(name),
@@ -222,7 +223,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
      * file for a while, and for as long as that VM names it.
      */
     private HttpResponse remove(String name, HttpRequest request) {
-        Query.of(request);
+        QueryParameters.of(request);
         if (!api.reader().isCurrent()) {
             throw new ProblemException(
                     Code.NOT_READY,
@@ -230,83 +231,83 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                     "Try again in a few seconds, or use another node.");
         }
         var image = api.state(Singletons.IMAGES).find(name).orElseThrow(() -> notFound(name));
-        var users = ImageUsers.of(image, api.reader().vms());
-        if (!users.isEmpty()) {
-            throw inUse(name, users);
+        var dependentVms = ImageUsers.of(image, api.reader().vms());
+        if (!dependentVms.isEmpty()) {
+            throw inUse(name, dependentVms);
         }
-        var by = Caller.of(request);
-        var wish = new ImageInput.RemoveImage(name);
-        api.carrier()
-                .carry(
-                        new Carrier.Wish(
+        var caller = Caller.of(request);
+        var command = new ImageInput.RemoveImage(name);
+        api.replyAwaiter()
+                .await(
+                        new ReplyAwaiter.RequestInfo(
                                 "remove image " + name,
                                 PATH,
                                 "Retrying is safe: if the image was removed, the retry fails with 'image-not-found'",
                                 true),
-                        api.entities().request(Singletons.IMAGES, wish, Optional.of(by.asks(wish))),
-                        refused -> refused(name, refused));
-        return removed(image, by);
+                        api.entities().request(Singletons.IMAGES, command, Optional.of(caller.auditEvent(command))),
+                        refusal -> toProblem(name, refusal));
+        return undoRemovalIfInUse(image, caller);
     }
 
     /** Takes the removal back if another node has made a VM of the image meanwhile. */
-    private HttpResponse removed(ClusterImage image, Caller by) {
+    private HttpResponse undoRemovalIfInUse(ClusterImage image, Caller caller) {
         var name = image.name();
-        var users = ImageUsers.of(image, api.reader().vms());
-        if (users.isEmpty()) {
-            return Answers.json(200, Map.of("name", name));
+        var dependentVms = ImageUsers.of(image, api.reader().vms());
+        if (dependentVms.isEmpty()) {
+            return Responses.json(200, Map.of("name", name));
         }
-        var wish = new ImageInput.AddImage(image);
-        api.carrier()
-                .carry(
-                        new Carrier.Wish(
+        var command = new ImageInput.AddImage(image);
+        api.replyAwaiter()
+                .await(
+                        new ReplyAwaiter.RequestInfo(
                                 "restore image " + name,
                                 PATH,
                                 "Retrying is safe: the image is kept as long as a VM uses it",
                                 true),
-                        api.entities().request(Singletons.IMAGES, wish, Optional.of(by.asks(wish))),
-                        refused -> refused(name, refused));
-        throw inUse(name, users);
+                        api.entities().request(Singletons.IMAGES, command, Optional.of(caller.auditEvent(command))),
+                        refusal -> toProblem(name, refusal));
+        throw inUse(name, dependentVms);
     }
 
-    private static ProblemException inUse(String name, List<VmName> users) {
+    private static ProblemException inUse(String name, List<VmName> dependentVms) {
         return new ProblemException(
                 Code.CONFLICT,
                 "Image '%s' is in use by %s %s. Nothing was changed."
                         .formatted(
                                 name,
-                                users.size() == 1 ? "VM" : "VMs",
-                                users.stream()
+                                dependentVms.size() == 1 ? "VM" : "VMs",
+                                dependentVms.stream()
                                         .map(VmName::value)
                                         .collect(Collectors.joining(", "))),
                 "Eject the image (belay vm eject), or delete the VMs that use it. A mirrored disk no longer needs its image once it holds data: replace image with sizeMiB in the specification (belay vm change -f).");
     }
 
-    private static Problem refused(String name, Reply.Refused<Images> refused) {
-        return switch (refused.reason()) {
+    private static Problem toProblem(String name, Reply.Refused<Images> refusal) {
+        return switch (refusal.reason()) {
             case NOT_FOUND -> notFound(name).problem();
             case EXISTS, CONFLICT, UNSUPPORTED ->
                     new Problem(
                             Code.CONFLICT,
-                            Carrier.sentence(refused.message()) + " Nothing was changed.",
-                            EXISTING);
+                            ReplyAwaiter.asSentence(refusal.message()) + " Nothing was changed.",
+                            LIST_IMAGES_HINT);
         };
     }
 
     private static ProblemException notFound(String name) {
         return new ProblemException(
                 Code.IMAGE_NOT_FOUND,
-                "Image '%s' not found. Nothing was changed.".formatted(Query.shown(name)),
-                EXISTING);
+                "Image '%s' not found. Nothing was changed.".formatted(QueryParameters.toDisplayText(name)),
+                LIST_IMAGES_HINT);
     }
 
     /** Returns what each server that answers lacks of the images. */
-    private Map<ServerName, Map<String, String>> copies() {
-        if (api.reader().versionRefusal(ImageFeature.SINCE).isPresent()) {
+    private Map<ServerName, Map<String, String>> queryImageProblems() {
+        if (api.reader().versionRefusal(ImageFeature.MIN_CLUSTER_VERSION).isPresent()) {
             return Map.of();
         }
-        var answers = Handlers.await(api.servers().askAll(ServerDesk.ListImages::new));
-        return answers.entrySet().stream()
+        var replies = Handlers.await(api.servers().askAll(ServerQueryHandler.ListImages::new));
+        return replies.entrySet().stream()
                 .collect(
-                        Collectors.toMap(Map.Entry::getKey, answer -> answer.getValue().lacking()));
+                        Collectors.toMap(Map.Entry::getKey, reply -> reply.getValue().problems()));
     }
 }

@@ -6,7 +6,7 @@ import dev.belay.feature.NodeContext;
 import dev.belay.model.ClusterImage;
 import dev.belay.replica.ImageStore;
 import dev.belay.server.GuestStreams;
-import dev.belay.server.ServerDesk;
+import dev.belay.server.ServerQueryHandler;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -27,28 +27,28 @@ import org.slf4j.LoggerFactory;
  */
 final class ImageSync {
     private static final Logger LOG = LoggerFactory.getLogger(ImageSync.class);
-    private static final Duration ANSWER = Duration.ofSeconds(3);
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
 
     /** A server that dies says nothing more. */
-    private static final Duration LONGEST_SILENCE = Duration.ofSeconds(20);
+    private static final Duration READ_TIMEOUT = Duration.ofSeconds(20);
 
     private final NodeContext node;
     private final ImageStore store;
-    private String told = ""; // Only the task's thread uses this.
+    private String lastWarning = ""; // Only the task's thread uses this.
 
     ImageSync(NodeContext node, ImageStore store) {
         this.node = node;
         this.store = store;
     }
 
-    void look() throws InterruptedException {
+    void reconcile() throws InterruptedException {
         // Before it has read the cluster log, this node would take all images for unneeded.
         if (!node.isCaughtUp().getAsBoolean()) {
             return;
         }
         try {
             for (var image :
-                    store.keep(node.reader().state(Singletons.IMAGES).all(), this::named)) {
+                    store.reconcile(node.reader().state(Singletons.IMAGES).all(), this::filesUsedByVms)) {
                 fetch(image);
             }
         } catch (IOException e) {
@@ -56,7 +56,7 @@ final class ImageSync {
         }
     }
 
-    private Set<String> named() {
+    private Set<String> filesUsedByVms() {
         return node.reader().vms().stream()
                 .flatMap(vm -> vm.vm().spec().files())
                 .collect(Collectors.toSet());
@@ -64,24 +64,24 @@ final class ImageSync {
 
     /** From whichever server has it and time for it, not all from the same. */
     private void fetch(ClusterImage image) throws InterruptedException {
-        var others = new ArrayList<>(node.servers().reachable());
-        others.remove(node.settings().self().name());
-        Collections.shuffle(others);
-        for (var server : others) {
+        var peers = new ArrayList<>(node.servers().reachableServers());
+        peers.remove(node.settings().self().name());
+        Collections.shuffle(peers);
+        for (var server : peers) {
             try {
-                var answer =
+                var reply =
                         node.servers()
-                                .open(server, replyTo -> new ServerDesk.OpenImage(image, replyTo))
+                                .open(server, replyTo -> new ServerQueryHandler.OpenImage(image, replyTo))
                                 .toCompletableFuture()
-                                .get(ANSWER.toMillis(), TimeUnit.MILLISECONDS);
-                if (answer instanceof Reply.Done<GuestStreams>(var bytes)) {
-                    take(image, bytes);
+                                .get(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+                if (reply instanceof Reply.Done<GuestStreams>(var stream)) {
+                    receive(image, stream);
                     return;
                 }
             } catch (ExecutionException | TimeoutException e) {
                 LOG.debug("{} did not send image {}", server, image.name(), e);
             } catch (IOException | RuntimeException e) {
-                tell(
+                warnUnlessRepeated(
                         "cannot fetch image %s from %s, will retry: %s"
                                 .formatted(image.name(), server, e));
             }
@@ -89,18 +89,18 @@ final class ImageSync {
     }
 
     /** Says it once, however often it is tried. */
-    private void tell(String trouble) {
-        if (!trouble.equals(told)) {
-            LOG.warn(trouble);
-            told = trouble;
+    private void warnUnlessRepeated(String message) {
+        if (!message.equals(lastWarning)) {
+            LOG.warn(message);
+            lastWarning = message;
         }
     }
 
-    private void take(ClusterImage image, GuestStreams from) throws IOException {
-        try (var bytes =
-                from.listening()
-                        .runWith(StreamConverters.asInputStream(LONGEST_SILENCE), node.system())) {
-            store.take(image, bytes);
+    private void receive(ClusterImage image, GuestStreams source) throws IOException {
+        try (var in =
+                source.readOnlySource()
+                        .runWith(StreamConverters.asInputStream(READ_TIMEOUT), node.system())) {
+            store.receive(image, in);
         }
     }
 }

@@ -23,18 +23,18 @@ import org.slf4j.LoggerFactory;
 
 /** Receives an upload or a download into a temporary file, without holding it in memory. Blocks. */
 public final class ImageTransfer {
-    private static final Logger log = LoggerFactory.getLogger(ImageTransfer.class);
-    static final Duration LONGEST_SILENCE = Duration.ofSeconds(55);
-    private static final int BUFFER = 1 << 18;
+    private static final Logger LOG = LoggerFactory.getLogger(ImageTransfer.class);
+    static final Duration READ_TIMEOUT = Duration.ofSeconds(55);
+    private static final int BUFFER_BYTES = 1 << 18;
     private static final long MIB = 1 << 20;
 
     /** Guests write to the same file system. */
-    private static final long RESERVED = 1024 * MIB;
+    private static final long MIN_FREE_BYTES = 1024 * MIB;
 
     private final Path root;
     private final ToLongFunction<Path> freeSpace;
-    private final Semaphore slots = new Semaphore(4);
-    private boolean isSwept;
+    private final Semaphore transferSlots = new Semaphore(4);
+    private boolean leftoversDeleted;
 
     public ImageTransfer(Path root, ToLongFunction<Path> freeSpace) {
         this.root = root;
@@ -42,16 +42,16 @@ public final class ImageTransfer {
     }
 
     /** Deletes what an earlier process left. Only the first call does anything. */
-    synchronized void sweep() {
-        if (!isSwept) {
-            isSwept = true;
+    synchronized void deleteLeftovers() {
+        if (!leftoversDeleted) {
+            leftoversDeleted = true;
             delete(root);
         }
     }
 
     /** Reserves a file in a directory of its own, so that a VMDK cannot refer to another upload. */
     Path reserve(String name) {
-        if (!slots.tryAcquire()) {
+        if (!transferSlots.tryAcquire()) {
             throw new ProblemException(
                     Problem.Code.CONFLICT,
                     "This server is already receiving 4 images. Nothing was changed.",
@@ -62,7 +62,7 @@ public final class ImageTransfer {
 
     void release(Path file) {
         delete(file.resolveSibling(""));
-        slots.release();
+        transferSlots.release();
     }
 
     private static void delete(Path directory) {
@@ -71,7 +71,7 @@ public final class ImageTransfer {
                 Directories.delete(directory);
             }
         } catch (IOException e) {
-            log.warn("Cannot remove {}", directory, e);
+            LOG.warn("Cannot remove {}", directory, e);
         }
     }
 
@@ -83,31 +83,31 @@ public final class ImageTransfer {
             InputStream in,
             long length,
             Path file,
-            ExpectedChecksum expected,
+            ExpectedChecksum expectedChecksum,
             LongConsumer progress)
             throws IOException {
-        sweep();
+        deleteLeftovers();
         Files.createDirectories(
                 file.resolveSibling(""),
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
         // The image is then made from this file, next to it.
-        requireRoom(2 * Math.clamp(length, 0, Long.MAX_VALUE / 4));
+        requireFreeSpace(2 * Math.clamp(length, 0, Long.MAX_VALUE / 4));
         long received = 0;
         var digest = NativeDigest.of("SHA-256");
-        var buffer = new byte[BUFFER];
+        var buffer = new byte[BUFFER_BYTES];
         try (var out =
                 FileChannel.open(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
             var stream = Channels.newOutputStream(out);
-            for (int n = in.readNBytes(buffer, 0, BUFFER);
+            for (int n = in.readNBytes(buffer, 0, BUFFER_BYTES);
                     n > 0;
-                    n = in.readNBytes(buffer, 0, BUFFER)) {
+                    n = in.readNBytes(buffer, 0, BUFFER_BYTES)) {
                 stream.write(buffer, 0, n);
                 digest.update(buffer, 0, n);
                 received += n;
                 if (received % (64 * MIB) == 0) {
                     // Gigabytes of dirty pages would stall the guests' writes.
                     out.force(false);
-                    requireRoom(0);
+                    requireFreeSpace(0);
                 }
                 progress.accept(received);
             }
@@ -116,15 +116,15 @@ public final class ImageTransfer {
             throw new IOException(
                     "the transfer ended after %d of %d bytes".formatted(received, length));
         }
-        expected.verify(HexFormat.of().formatHex(digest.digest()));
+        expectedChecksum.verify(HexFormat.of().formatHex(digest.digest()));
     }
 
-    private void requireRoom(long bytes) throws IOException {
-        long free = freeSpace.applyAsLong(root);
-        if (free - RESERVED < bytes) {
+    private void requireFreeSpace(long bytes) throws IOException {
+        long freeBytes = freeSpace.applyAsLong(root);
+        if (freeBytes - MIN_FREE_BYTES < bytes) {
             throw new IOException(
                     "it needs %d MiB in %s, including a reserve, but only %d MiB are free"
-                            .formatted((bytes + RESERVED) / MIB, root, free / MIB));
+                            .formatted((bytes + MIN_FREE_BYTES) / MIB, root, freeBytes / MIB));
         }
     }
 }

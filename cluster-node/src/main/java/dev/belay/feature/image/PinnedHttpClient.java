@@ -37,7 +37,7 @@ import org.apache.pekko.stream.javadsl.StreamConverters;
  * Sends a GET request to a given IP address. The URL's host is used only for the Host header and
  * TLS. The JDK's clients would resolve it again, which permits DNS rebinding. Blocks.
  */
-record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> trust) {
+record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> sslContext) {
     /** Parsing headers would normalize a signed Location and so invalidate it. */
     private static final Config SETTINGS =
             ConfigFactory.parseString(
@@ -91,20 +91,20 @@ record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> trust) {
         var connection =
                 url.getScheme().equals("https")
                         ? builder.withCustomHttpsConnectionContext(
-                                        ConnectionContext.httpsClient(trust.get()))
+                                        ConnectionContext.httpsClient(sslContext.get()))
                                 .https()
                         : builder.http();
-        var abort = KillSwitches.shared("download");
-        Runnable disconnect = () -> abort.abort(new IOException("the download has ended"));
+        var killSwitch = KillSwitches.shared("download");
+        Runnable disconnect = () -> killSwitch.abort(new IOException("the download has ended"));
         // The request stream stays open, because some servers treat a half-close as an abort.
-        var pending =
+        var pendingResponse =
                 Source.single(request(url))
                         .concat(Source.<HttpRequest>never())
-                        .via(abort.flow())
+                        .via(killSwitch.flow())
                         .via(connection)
                         .runWith(Sink.head(), materializer);
         try {
-            var response = await(pending);
+            var response = await(pendingResponse);
             var entity = response.entity().withoutSizeLimit();
             return new Response(
                     response.status().intValue(),
@@ -112,7 +112,7 @@ record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> trust) {
                     entity.getContentLengthOption().orElse(-1),
                     entity.getDataBytes()
                             .runWith(
-                                    StreamConverters.asInputStream(ImageTransfer.LONGEST_SILENCE)
+                                    StreamConverters.asInputStream(ImageTransfer.READ_TIMEOUT)
                                             .addAttributes(Attributes.inputBuffer(1, 1)),
                                     materializer),
                     disconnect);
@@ -123,9 +123,9 @@ record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> trust) {
     }
 
     private static HttpRequest request(URI url) {
-        var ascii = URI.create(url.toASCIIString());
-        var path = ascii.getRawPath().isEmpty() ? "/" : ascii.getRawPath();
-        var query = ascii.getRawQuery() == null ? "" : "?" + ascii.getRawQuery();
+        var asciiUrl = URI.create(url.toASCIIString());
+        var path = asciiUrl.getRawPath().isEmpty() ? "/" : asciiUrl.getRawPath();
+        var query = asciiUrl.getRawQuery() == null ? "" : "?" + asciiUrl.getRawQuery();
         return HttpRequest.GET("/")
                 .addHeader(RawRequestURI.create(path + query))
                 .addHeader(RawHeader.create("Accept", "*/*"))
@@ -137,7 +137,7 @@ record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> trust) {
             throws IOException, InterruptedException {
         try {
             return response.toCompletableFuture()
-                    .get(ImageTransfer.LONGEST_SILENCE.toMillis(), TimeUnit.MILLISECONDS);
+                    .get(ImageTransfer.READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         } catch (TimeoutException e) {
             throw new IOException("the web server did not respond in time", e);
         } catch (ExecutionException e) {

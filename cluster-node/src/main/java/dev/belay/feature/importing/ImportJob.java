@@ -3,12 +3,12 @@ package dev.belay.feature.importing;
 import dev.belay.feature.vm.VmCreator;
 import dev.belay.foreign.ImportException;
 import dev.belay.foreign.disk.ImportPlan;
-import dev.belay.foreign.disk.Monitor;
-import dev.belay.foreign.disk.Staging;
+import dev.belay.foreign.disk.ImportMonitor;
+import dev.belay.foreign.disk.ImportStagingArea;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
-import dev.belay.input.Fields;
-import dev.belay.job.Progress;
+import dev.belay.input.FieldReader;
+import dev.belay.job.ProgressLine;
 import dev.belay.job.ProgressJob;
 import dev.belay.os.Directories;
 import dev.belay.os.Failures;
@@ -29,108 +29,108 @@ import org.slf4j.LoggerFactory;
  * the VMs are already being created.
  */
 final class ImportJob {
-    private static final Logger log = LoggerFactory.getLogger(ImportJob.class);
+    private static final Logger LOG = LoggerFactory.getLogger(ImportJob.class);
 
     /** A client that is not reading by then was told that its request timed out. */
     private static final Duration CLIENT_TIMEOUT = Duration.ofSeconds(30);
 
-    private final CompletableFuture<ImportPlan> pending;
-    private final Staging staging;
+    private final CompletableFuture<ImportPlan> pendingPlan;
+    private final ImportStagingArea staging;
     private final VmCreator creator;
     private final Path directory;
-    private final Monitor monitor;
-    private final ProgressJob job = new ProgressJob(this::cancel);
+    private final ImportMonitor monitor;
+    private final ProgressJob progressJob = new ProgressJob(this::cancel);
 
     /** How many VMs the cluster has been asked to create. */
-    private int requested;
+    private int requestedVmCount;
 
-    private ImportJob(CompletableFuture<ImportPlan> plan, Staging staging, VmCreator creator) {
-        this.pending = plan.copy();
+    private ImportJob(CompletableFuture<ImportPlan> plan, ImportStagingArea staging, VmCreator creator) {
+        this.pendingPlan = plan.copy();
         this.staging = staging;
         this.creator = creator;
-        this.directory = staging.reserve();
-        this.monitor = staging.monitor(directory);
+        this.directory = staging.reserveDirectory();
+        this.monitor = staging.createMonitor(directory);
     }
 
     static ProgressJob start(
-            CompletableFuture<ImportPlan> plan, Staging staging, VmCreator creator) {
-        var work = new ImportJob(plan, staging, creator);
-        return work.job.start("import", _ -> work.run());
+            CompletableFuture<ImportPlan> plan, ImportStagingArea staging, VmCreator creator) {
+        var importJob = new ImportJob(plan, staging, creator);
+        return importJob.progressJob.start("import", _ -> importJob.run());
     }
 
     private void run() throws InterruptedException {
         try {
-            if (!job.awaitReader(CLIENT_TIMEOUT)) {
-                job.close();
+            if (!progressJob.awaitReader(CLIENT_TIMEOUT)) {
+                progressJob.close();
             }
-            if (!pending.isDone()) {
-                job.news().waitingFor("the source to be read and checked");
+            if (!pendingPlan.isDone()) {
+                progressJob.reporter().reportWaiting("the source to be read and checked");
             }
-            var plan = pending.join();
+            var plan = pendingPlan.join();
             monitor.check();
             Files.createDirectories(directory);
             Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
-            staging.copy(plan, directory, monitor, job.news());
-            create(plan);
+            staging.copy(plan, directory, monitor, progressJob.reporter());
+            createVms(plan);
         } catch (IOException | RuntimeException e) {
-            failed(Failures.unwrap(e));
+            onFailure(Failures.unwrap(e));
         } finally {
-            staging.release(directory);
+            staging.releaseDirectory(directory);
         }
     }
 
-    private void create(ImportPlan plan) {
+    private void createVms(ImportPlan plan) {
         var specs = plan.vms().stream().map(vm -> plan.withCopiedDisks(vm, directory)).toList();
-        requested = specs.size();
-        var warnings = creator.create(specs.stream().map(VmFile::parsed).toList());
+        requestedVmCount = specs.size();
+        var warnings = creator.create(specs.stream().map(ImportedSpecJson::validate).toList());
         var vms = new ArrayList<ImportResource.ImportedVm>();
-        for (int k = 0; k < specs.size(); k++) {
-            var vm = plan.vms().get(k);
+        for (int i = 0; i < specs.size(); i++) {
+            var vm = plan.vms().get(i);
             vms.add(
                     new ImportResource.ImportedVm(
-                            VmFile.of(specs.get(k)),
+                            ImportedSpecJson.of(specs.get(i)),
                             vm.summary(),
-                            Stream.concat(plan.warnings(vm).stream(), warnings.get(k).stream())
+                            Stream.concat(plan.warnings(vm).stream(), warnings.get(i).stream())
                                     .toList()));
         }
-        job.tell(Progress.succeeded(Map.of("server", staging.server().value(), "vms", vms)));
+        progressJob.send(ProgressLine.succeeded(Map.of("server", staging.server().value(), "vms", vms)));
     }
 
-    private void failed(Throwable why) {
+    private void onFailure(Throwable failure) {
         // If a VM may exist, its disks stay until the sweep finds them unused.
-        boolean mayExist =
-                requested > 0
-                        && !(why instanceof ProblemException e
-                                && requested == 1
+        boolean vmMayExist =
+                requestedVmCount > 0
+                        && !(failure instanceof ProblemException e
+                                && requestedVmCount == 1
                                 && e.problem().code() != Problem.Code.OUTCOME_UNKNOWN);
         try {
-            if (!mayExist) {
+            if (!vmMayExist) {
                 Directories.delete(directory);
             }
         } catch (IOException e) {
-            log.warn("Could not remove {}; will retry", directory, e);
+            LOG.warn("Could not remove {}; will retry", directory, e);
         }
         var message =
-                switch (why) {
+                switch (failure) {
                     case ImportException e ->
                             e.getMessage() + " Nothing was changed. " + e.remedy();
                     case ProblemException e -> e.problem().detail() + " " + e.problem().hint();
                     default -> {
-                        log.warn("The import into {} failed", directory, why);
+                        LOG.warn("The import into {} failed", directory, failure);
                         yield "%s. %s"
                                 .formatted(
-                                        Fields.shown(why.toString(), 300),
-                                        mayExist
+                                        FieldReader.toDisplayText(failure.toString(), 300),
+                                        vmMayExist
                                                 ? "The VM may have been created; check belay vm list."
                                                 : "Nothing was changed. Check the storage and the node's log.");
                     }
                 };
-        job.tell(Progress.failed(message));
+        progressJob.send(ProgressLine.failed(message));
     }
 
     private void cancel() {
-        var canceled = new ImportException("The import was canceled.", "Start it again.");
-        monitor.abort(canceled);
-        pending.completeExceptionally(canceled);
+        var cancellation = new ImportException("The import was canceled.", "Start it again.");
+        monitor.abort(cancellation);
+        pendingPlan.completeExceptionally(cancellation);
     }
 }

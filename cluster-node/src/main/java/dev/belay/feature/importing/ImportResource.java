@@ -5,17 +5,17 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.feature.vm.VmCreator;
 import dev.belay.foreign.ImportException;
 import dev.belay.foreign.disk.ImportPlan;
-import dev.belay.foreign.disk.Staging;
-import dev.belay.http.Answers;
+import dev.belay.foreign.disk.ImportStagingArea;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Carrier;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import dev.belay.model.Placement;
 import dev.belay.model.ServerName;
 import java.io.IOException;
@@ -35,11 +35,11 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /imports}: creates VMs from another hypervisor's files on this server. */
-record ImportResource(ApiContext api, Optional<Staging> staging) implements Resource {
-    private static final int SINCE = 3;
+record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) implements Resource {
+    private static final int MIN_CLUSTER_VERSION = 3;
 
     /** A share that hangs must not collect threads. */
-    private static final Semaphore READERS = new Semaphore(8);
+    private static final Semaphore READER_PERMITS = new Semaphore(8);
 
     /** Within the HTTP server's own timeout. */
     private static final Duration READ_TIMEOUT = Duration.ofSeconds(18);
@@ -49,24 +49,24 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
 
     @Override
     public void register(RouteTable routes) {
-        routes.on("importVms", this::begin);
+        routes.on("importVms", this::importVms);
     }
 
-    private HttpResponse begin(HttpRequest request) {
-        boolean dryRun = Query.of(request, "dryRun").flag("dryRun", false);
+    private HttpResponse importVms(HttpRequest request) {
+        boolean dryRun = QueryParameters.of(request, "dryRun").flag("dryRun", false);
         var caller = Caller.of(request);
-        if (!caller.may().isForAllVms()) {
+        if (!caller.permissions().isForAllVms()) {
             throw new ProblemException(
                     Caller.forbidden(
                             "An import reads files on the server, so it requires the operator role for all VMs"));
         }
-        var wish = ImportRequest.read((HttpEntity.Strict) request.entity());
-        var files =
+        var importRequest = ImportRequest.read((HttpEntity.Strict) request.entity());
+        var stagingArea =
                 staging.orElseThrow(() ->
                         conflict(
                                 "This node is a witness and cannot import VMs.",
                                 "Send the request to the server that has the files (--api)."));
-        var plan = read(files, wish);
+        var plan = readPlanAsync(stagingArea, importRequest);
         if (dryRun) {
             awaitBriefly(plan);
             if (!plan.isDone()) {
@@ -77,17 +77,17 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
             return preview(plan.join());
         }
         var creator = new VmCreator(api, caller);
-        var checked =
+        var validatedPlan =
                 Handlers.start(() -> {
-                    var read = Handlers.await(plan);
-                    check(read, creator, files.server());
-                    return read;
+                    var loadedPlan = Handlers.await(plan);
+                    validate(loadedPlan, creator, stagingArea.server());
+                    return loadedPlan;
                 });
-        var title = "Import " + Fields.shown(String.valueOf(wish.path().getFileName()));
+        var title = "Import " + FieldReader.toDisplayText(String.valueOf(importRequest.path().getFileName()));
         // If the checks take long, the job waits for them, and reports a refusal in its stream.
-        awaitBriefly(checked);
-        var job = ImportJob.start(checked, files, creator);
-        return api.tasks().answer(request, title, Optional.empty(), job.progress());
+        awaitBriefly(validatedPlan);
+        var job = ImportJob.start(validatedPlan, stagingArea, creator);
+        return api.tasks().trackAndRespond(request, title, Optional.empty(), job.updates());
     }
 
     /**
@@ -100,26 +100,26 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
                         .completeOnTimeout(false, READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));
     }
 
-    private void check(ImportPlan plan, VmCreator creator, ServerName self) {
+    private void validate(ImportPlan plan, VmCreator creator, ServerName self) {
         api.reader()
-                .versionRefusal(SINCE)
-                .ifPresent(why -> {
-                    throw conflict(Carrier.sentence(why), "Finish the update first.");
+                .versionRefusal(MIN_CLUSTER_VERSION)
+                .ifPresent(reason -> {
+                    throw conflict(ReplyAwaiter.asSentence(reason), "Finish the update first.");
                 });
-        var obstacles = plan.obstacles();
-        if (!obstacles.isEmpty()) {
-            throw unusable(
-                    obstacles.stream().map(Throwable::getMessage).collect(Collectors.joining(" ")),
-                    obstacles.getFirst().remedy());
+        var blockingErrors = plan.blockingErrors();
+        if (!blockingErrors.isEmpty()) {
+            throw invalidSource(
+                    blockingErrors.stream().map(Throwable::getMessage).collect(Collectors.joining(" ")),
+                    blockingErrors.getFirst().remedy());
         }
-        if (plan.vms().stream().anyMatch(vm -> vm.disks().isEmpty())) {
-            throw unusable(
+        if (plan.vms().stream().anyMatch(vm -> vm.sourceDisks().isEmpty())) {
+            throw invalidSource(
                     "The source has a VM without a disk.",
                     "Save the output of --print, add a disk to it, and run belay vm create -f.");
         }
         for (var vm : api.reader().vms()) {
             var name = vm.vm().spec().name();
-            if (plan.vms().stream().anyMatch(one -> one.spec().name().equals(name))) {
+            if (plan.vms().stream().anyMatch(imported -> imported.spec().name().equals(name))) {
                 throw new ProblemException(
                         Problem.Code.NAME_TAKEN,
                         "A VM named '%s' already exists. Nothing was changed.".formatted(name),
@@ -127,11 +127,11 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
             }
         }
         // Only this server will have the disks at the first start.
-        var here = new Placement(List.of(self), List.of(), List.of());
+        var onlyThisServer = new Placement(List.of(self), List.of(), List.of());
         try {
             creator.check(
                     plan.vms().stream()
-                            .map(vm -> VmFile.parsed(plan.withEmptyDisks(vm)).withPlacement(here))
+                            .map(vm -> ImportedSpecJson.validate(plan.withEmptyDisks(vm)).withPlacement(onlyThisServer))
                             .toList());
         } catch (ProblemException e) {
             if (e.problem().code() == Problem.Code.NO_SERVER_FITS) {
@@ -144,31 +144,31 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
                                                 "any reachable server in placement.only",
                                                 "this server, where it has to start first"),
                                 "Correct the options, fix this server, or import on another one.",
-                                e.problem().more()));
+                                e.problem().extensions()));
             }
             throw e;
         }
     }
 
     private static HttpResponse preview(ImportPlan plan) {
-        var obstacles =
-                plan.obstacles().stream()
-                        .map(why -> why.getMessage() + " " + why.remedy())
+        var blockingErrors =
+                plan.blockingErrors().stream()
+                        .map(error -> error.getMessage() + " " + error.remedy())
                         .toList();
         var vms = new ArrayList<ImportedVm>();
         for (var vm : plan.vms()) {
             var warnings = new ArrayList<>(plan.warnings(vm));
             if (vms.isEmpty()) {
-                warnings.addAll(obstacles);
+                warnings.addAll(blockingErrors);
             }
-            vms.add(new ImportedVm(VmFile.of(plan.preview(vm)), vm.summary(), warnings));
+            vms.add(new ImportedVm(ImportedSpecJson.of(plan.preview(vm)), vm.summary(), warnings));
         }
-        return Answers.json(200, Map.of("done", true, "vms", vms));
+        return Responses.json(200, Map.of("done", true, "vms", vms));
     }
 
     /** Uses a thread of its own, because the source may be on storage that hangs. */
-    private static CompletableFuture<ImportPlan> read(Staging files, ImportRequest wish) {
-        if (!READERS.tryAcquire()) {
+    private static CompletableFuture<ImportPlan> readPlanAsync(ImportStagingArea stagingArea, ImportRequest importRequest) {
+        if (!READER_PERMITS.tryAcquire()) {
             throw conflict(
                     "This server is still reading other sources.",
                     "Check that their storage is responding, and try again.");
@@ -179,20 +179,20 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
                 .name("import-read")
                 .start(() -> {
                     try {
-                        plan.complete(files.read(wish.path(), wish.options(), wish.disks()));
+                        plan.complete(stagingArea.readPlan(importRequest.path(), importRequest.options(), importRequest.disks()));
                     } catch (ImportException e) {
                         plan.completeExceptionally(
-                                unusable(String.valueOf(e.getMessage()), e.remedy()));
+                                invalidSource(String.valueOf(e.getMessage()), e.remedy()));
                     } catch (IOException | UncheckedIOException | InvalidPathException e) {
                         plan.completeExceptionally(
-                                unusable(
+                                invalidSource(
                                         "Cannot read the source: %s."
-                                                .formatted(Fields.shown(e.toString(), 300)),
+                                                .formatted(FieldReader.toDisplayText(e.toString(), 300)),
                                         "Check that the node can read all of its files."));
                     } catch (RuntimeException e) {
                         plan.completeExceptionally(e);
                     } finally {
-                        READERS.release();
+                        READER_PERMITS.release();
                     }
                 });
         return plan;
@@ -202,7 +202,7 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
         return new ProblemException(Problem.Code.CONFLICT, cause + " Nothing was changed.", remedy);
     }
 
-    private static ProblemException unusable(String cause, String remedy) {
+    private static ProblemException invalidSource(String cause, String remedy) {
         return new ProblemException(
                 Problem.Code.INVALID_SOURCE, cause + " Nothing was changed.", remedy);
     }

@@ -1,14 +1,14 @@
 package dev.belay.feature.membership;
 
 import dev.belay.http.Handlers;
-import dev.belay.http.Answers;
-import dev.belay.http.Bodies;
-import dev.belay.http.Faults;
+import dev.belay.http.Responses;
+import dev.belay.http.BodyReader;
+import dev.belay.http.ExceptionMapper;
 import dev.belay.http.HttpServer;
-import dev.belay.http.Limits;
+import dev.belay.http.ApiLimits;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
-import dev.belay.http.RequestRate;
+import dev.belay.http.RequestRateLimiter;
 import dev.belay.tls.SelfSignedCertificate;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
@@ -28,18 +28,18 @@ import org.apache.pekko.stream.SystemMaterializer;
 public final class JoinPort {
     public static final String PATH = "/join";
 
-    private static final Duration LAST_WORDS = Duration.ofSeconds(2);
+    private static final Duration SHUTDOWN_GRACE_PERIOD = Duration.ofSeconds(2);
 
     /** Somebody joins once in a while. */
-    private static final Limits.Rate RATE = new Limits.Rate(5, 20);
+    private static final ApiLimits.Rate RATE_LIMIT = new ApiLimits.Rate(5, 20);
 
-    private final MembershipResource roster;
+    private final MembershipResource membership;
     private final Materializer materializer;
-    private final RequestRate rate = new RequestRate(RATE, System::nanoTime);
+    private final RequestRateLimiter rateLimiter = new RequestRateLimiter(RATE_LIMIT, System::nanoTime);
     private final Handlers handlers = new Handlers();
 
-    private JoinPort(MembershipResource roster, Materializer materializer) {
-        this.roster = roster;
+    private JoinPort(MembershipResource membership, Materializer materializer) {
+        this.membership = membership;
         this.materializer = materializer;
     }
 
@@ -53,22 +53,22 @@ public final class JoinPort {
             ActorSystem<?> system,
             String address,
             int port,
-            MembershipResource members,
+            MembershipResource membership,
             SelfSignedCertificate certificate) {
-        var desk = new JoinPort(members, SystemMaterializer.get(system).materializer());
+        var joinPort = new JoinPort(membership, SystemMaterializer.get(system).materializer());
         return Http.get(system)
                 .newServerAt(address, port)
                 .withSettings(HttpServer.settings(system))
-                .enableHttps(ConnectionContext.httpsServer(certificate.tls()))
-                .bind(desk::answer)
+                .enableHttps(ConnectionContext.httpsServer(certificate.sslContext()))
+                .bind(joinPort::handle)
                 .thenApply(binding ->
-                        binding.addToCoordinatedShutdown(LAST_WORDS, system)
+                        binding.addToCoordinatedShutdown(SHUTDOWN_GRACE_PERIOD, system)
                                 .localAddress()
                                 .getPort());
     }
 
-    private CompletionStage<HttpResponse> answer(HttpRequest request) {
-        return Bodies.read(request, materializer)
+    private CompletionStage<HttpResponse> handle(HttpRequest request) {
+        return BodyReader.read(request, materializer)
                 .thenCompose(body -> {
                     if (!request.method().equals(HttpMethods.POST)
                             || !request.getUri().getPathString().equals(PATH)) {
@@ -77,12 +77,12 @@ public final class JoinPort {
                                 "This port accepts only requests to join the cluster.",
                                 "See: belay join --help");
                     }
-                    if (!rate.admitsOneMore()) {
-                        throw new ProblemException(rate.refusal());
+                    if (!rateLimiter.tryAcquire()) {
+                        throw new ProblemException(rateLimiter.tooManyRequests());
                     }
-                    return handlers.submit(() -> roster.join(request.withEntity(body)));
+                    return handlers.submit(() -> membership.join(request.withEntity(body)));
                 })
                 .exceptionally(
-                        thrown -> Answers.problem(Faults.problem(thrown, "join request"), PATH));
+                        failure -> Responses.problem(ExceptionMapper.toProblem(failure, "join request"), PATH));
     }
 }

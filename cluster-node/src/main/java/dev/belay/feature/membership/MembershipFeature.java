@@ -1,7 +1,7 @@
 package dev.belay.feature.membership;
 
 import dev.belay.config.HostAddress;
-import dev.belay.decision.membership.NodeRemoval;
+import dev.belay.decision.membership.NodeRemovalCheck;
 import dev.belay.decision.server.ServerState;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
@@ -29,54 +29,54 @@ public final class MembershipFeature {
      * @param leave ends this process for good
      */
     public static Feature of(NodeContext node, Runnable restart, Runnable leave) {
-        var voters =
+        var voterReconciler =
                 new VoterReconciler(
-                        node.model(), node.journal(), node.settings().number("journal.port"));
+                        node.model(), node.journal(), node.settings().intValue("journal.port"));
         return new Feature(
-                api -> resources(api, members(node)),
+                api -> resources(api, membershipContext(node)),
                 node.settings()
-                        .roster()
-                        .map(saved ->
+                        .savedMembers()
+                        .map(savedMembers ->
                                 List.of(
                                         new PeriodicTask(
                                                 "membership",
                                                 "track cluster membership",
-                                                new MembershipSync(node, saved, restart, leave)
-                                                        ::look),
+                                                new MembershipSync(node, savedMembers, restart, leave)
+                                                        ::reconcile),
                                         new PeriodicTask(
-                                                "voters", "update the voting nodes", voters::look)))
+                                                "voters", "update the voting nodes", voterReconciler::reconcile)))
                         .orElse(List.of()));
     }
 
-    public static List<Resource> resources(ApiContext api, MembershipResource.Members members) {
-        return List.of(new MembershipResource(api, members));
+    public static List<Resource> resources(ApiContext api, MembershipResource.MembershipContext context) {
+        return List.of(new MembershipResource(api, context));
     }
 
-    private static MembershipResource.Members members(NodeContext node) {
+    private static MembershipResource.MembershipContext membershipContext(NodeContext node) {
         var model = node.model();
-        return new MembershipResource.Members(
-                node.settings().roster().isPresent(),
+        return new MembershipResource.MembershipContext(
+                node.settings().savedMembers().isPresent(),
                 name ->
-                        new NodeRemoval(
+                        new NodeRemovalCheck(
                                         name,
                                         name.equals(node.settings().self().name())
                                                 || model.isReachable(name),
                                         node.journal().isOnlyVoter(name.value()),
                                         node.reader().view().votes(),
                                         model.server(name).orElseGet(ServerState.Unknown::new),
-                                        model.runsVms(name))
-                                .refusal(node.reader().vms()));
+                                        model.mayBeRunningVms(name))
+                                .refusalReason(node.reader().vms()));
     }
 
     /** Opens the port at which machines join, and returns the fingerprint of its certificate. */
     public static Optional<Fingerprint> openJoinPort(NodeContext node, Endpoint endpoint) {
         var settings = node.settings();
-        var address = HostAddress.alone(settings.self().address());
-        int port = settings.number("cluster.join-port");
+        var address = HostAddress.withoutBrackets(settings.self().address());
+        int port = settings.intValue("cluster.join-port");
         SelfSignedCertificate certificate;
         try {
             certificate =
-                    SelfSignedCertificate.in(
+                    SelfSignedCertificate.loadOrCreate(
                             settings.dataDir(),
                             settings.self().name().value(),
                             address,
@@ -89,7 +89,7 @@ public final class MembershipFeature {
                         node.system(),
                         address,
                         port,
-                        new MembershipResource(node.api(endpoint), members(node)),
+                        new MembershipResource(node.apiContext(endpoint), membershipContext(node)),
                         certificate)
                 .whenComplete((_, failure) -> {
                     if (failure != null) {

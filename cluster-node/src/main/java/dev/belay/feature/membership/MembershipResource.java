@@ -1,30 +1,31 @@
 package dev.belay.feature.membership;
 
+import dev.belay.model.WireName;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
-import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.encryption.EncryptionEvent;
 import dev.belay.decision.encryption.EncryptionInput;
-import dev.belay.decision.encryption.EncryptionLife;
+import dev.belay.decision.encryption.EncryptionStateMachine;
 import dev.belay.decision.membership.MemberList;
 import dev.belay.decision.membership.MemberList.Member;
 import dev.belay.decision.membership.MembershipInput;
-import dev.belay.decision.membership.MembershipLife;
+import dev.belay.decision.membership.MembershipStateMachine;
 import dev.belay.entity.Reply;
 import dev.belay.feature.access.Secrets;
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Carrier;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import dev.belay.model.ServerName;
 import java.time.Instant;
 import java.util.List;
@@ -36,96 +37,96 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** Nodes join and leave: tokens and removals for operators, and the join itself. */
-public record MembershipResource(ApiContext api, Members members) implements Resource {
-    private static final int MOST_NAME = 60;
-    private static final int MOST_ADDRESS = 255;
-    private static final int MOST_KEY = 60;
-    private static final int MOST_TOKEN = 60;
+public record MembershipResource(ApiContext api, MembershipContext context) implements Resource {
+    private static final int MAX_NAME_LENGTH = 60;
+    private static final int MAX_ADDRESS_LENGTH = 255;
+    private static final int MAX_KEY_LENGTH = 60;
+    private static final int MAX_TOKEN_LENGTH = 60;
 
     /**
      * A token for one more node.
      *
      * @param address where to join
      */
-    public record Ticket(String token, String address, Instant end) {}
+    public record JoinTokenView(String token, String address, @WireName("end") Instant expiresAt) {}
 
     /**
      * A node that is no longer in the cluster.
      *
      * @param nodes those that are left
      */
-    public record Removal(ServerName name, List<ServerName> nodes) {}
+    public record RemovalView(ServerName name, List<ServerName> nodes) {}
 
     /**
      * What a node has to know of the cluster that it has joined.
      *
-     * @param changes how often the list had changed
+     * @param membershipVersion how often the list had changed
      * @param encryption with the new node's key, if nodes speak encrypted; null: they never did
      */
-    record Admission(long changes, List<Member> nodes, Optional<Encryption> encryption) {
-        static Admission of(
-                MemberList roster, MembershipInput.Enter wish, Optional<Encryption> encryption) {
-            return new Admission(
-                    roster.changes(),
-                    roster.nodes(),
-                    encryption.map(all -> withoutFormer(all, roster, wish)));
+    record JoinResponse(@WireName("changes") long membershipVersion, List<Member> nodes, Optional<EncryptionState> encryption) {
+        static JoinResponse of(
+                MemberList memberList, MembershipInput.Join command, Optional<EncryptionState> encryption) {
+            return new JoinResponse(
+                    memberList.version(),
+                    memberList.nodes(),
+                    encryption.map(state -> withoutRemovedNodes(state, memberList, command)));
         }
 
         /**
          * Nobody hears a node that was removed. Only the one that makes room may have to hand the
          * journal over to the new node, unless it was the same machine.
          */
-        private static Encryption withoutFormer(
-                Encryption all, MemberList roster, MembershipInput.Enter wish) {
-            var own = all.of(wish.name()).map(Encryption.NodeKey::address);
-            return new Encryption(
-                    all.changes(),
-                    all.wanted(),
-                    all.closed(),
-                    all.keys().stream()
+        private static EncryptionState withoutRemovedNodes(
+                EncryptionState state, MemberList memberList, MembershipInput.Join command) {
+            var newNodeAddress = state.keyOf(command.name()).map(EncryptionState.NodeKey::address);
+            return new EncryptionState(
+                    state.version(),
+                    state.enabled(),
+                    state.plaintextClosed(),
+                    state.keys().stream()
                             .filter(key ->
-                                    roster.node(key.node()).isPresent()
-                                            || (wish.insteadOf().equals(Optional.of(key.node()))
-                                                    && !own.equals(Optional.of(key.address()))))
+                                    memberList.node(key.node()).isPresent()
+                                            || (command.replacedNode().equals(Optional.of(key.node()))
+                                                    && !newNodeAddress.equals(Optional.of(key.address()))))
                             .toList(),
-                    all.renewals());
+                    state.pendingRenewals());
         }
     }
 
     /**
      * What the cluster log says about the members.
      *
-     * @param isStored false if the configuration lists them instead
+     * @param isDynamic false if the configuration lists them instead
      * @param removalRefusal why a node cannot leave yet
      */
-    public record Members(
-            boolean isStored, Function<ServerName, Optional<String>> removalRefusal) {}
+    public record MembershipContext(
+            boolean isDynamic, Function<ServerName, Optional<String>> removalRefusal) {}
 
-    private record Newcomer(MembershipInput.Enter wish, Optional<EncryptionInput.Admit> key) {}
+    private record JoinRequest(MembershipInput.Join command, Optional<EncryptionInput.Admit> key) {}
 
     @Override
     public void register(RouteTable routes) {
-        routes.on("inviteServer", this::invite);
+        routes.on("inviteServer", this::createJoinToken);
         routes.onNamed("removeServer", this::remove);
     }
 
-    private HttpResponse invite(HttpRequest request) {
-        Query.of(request);
-        var token = Secrets.joinToken();
-        carry(
+    private HttpResponse createJoinToken(HttpRequest request) {
+        QueryParameters.of(request);
+        var token = Secrets.newJoinToken();
+        submit(
                 Optional.of(Caller.of(request)),
                 "create join token",
                 new MembershipInput.Invite(Secrets.hash(token)),
                 "Retrying is safe: an unused token expires within an hour");
-        return Answers.json(
+        return Responses.json(
                 201,
-                new Ticket(
-                        token + api.endpoint().joinPort().map(it -> "." + it).orElse(""),
-                        ownAddress(),
-                        Instant.now().plus(MembershipLife.TOKEN_LASTS)));
+                new JoinTokenView(
+                        token + api.endpoint().joinPortFingerprint().map(fingerprint -> "." + fingerprint).orElse(""),
+                        localAddress(),
+                        Instant.now().plus(MembershipStateMachine.TOKEN_LIFETIME)));
     }
 
-    private String ownAddress() {
+    private String localAddress() {
         return api.reader().nodes().stream()
                 .filter(node -> node.name().equals(api.reader().readiness().node()))
                 .map(NodeInfo::address)
@@ -134,19 +135,19 @@ public record MembershipResource(ApiContext api, Members members) implements Res
     }
 
     private HttpResponse remove(String name, HttpRequest request) {
-        Query.of(request);
-        var node = name(name);
-        var roster =
-                carry(
+        QueryParameters.of(request);
+        var node = parseName(name);
+        var memberList =
+                submit(
                         Optional.of(Caller.of(request)),
                         "remove node " + node,
-                        new MembershipInput.Remove(node, members.removalRefusal().apply(node)),
+                        new MembershipInput.Remove(node, context.removalRefusal().apply(node)),
                         "Retrying is safe: removing a node twice has no further effect");
-        return Answers.json(
-                200, new Removal(node, roster.nodes().stream().map(Member::name).toList()));
+        return Responses.json(
+                200, new RemovalView(node, memberList.nodes().stream().map(Member::name).toList()));
     }
 
-    private static ServerName name(String text) {
+    private static ServerName parseName(String text) {
         try {
             return new ServerName(text);
         } catch (IllegalArgumentException e) {
@@ -159,74 +160,74 @@ public record MembershipResource(ApiContext api, Members members) implements Res
 
     /** From a machine that is no node yet, over the cluster's own network. */
     HttpResponse join(HttpRequest request) {
-        var wish =
+        var joinRequest =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
                         "token, name, address, witness, insteadOf, key and keyAddress",
-                        MembershipResource::newcomer);
-        return join(wish.wish(), wish.key());
+                        MembershipResource::parseJoinRequest);
+        return join(joinRequest.command(), joinRequest.key());
     }
 
     /** WireGuard knows no names, so a machine with one also tells its address in numbers. */
-    private static Newcomer newcomer(Fields fields) {
-        var wish = wish(fields);
-        var address = fields.text("keyAddress", MOST_ADDRESS).orElse(wish.address());
-        return new Newcomer(
-                wish,
-                fields.text("key", MOST_KEY)
-                        .map(key -> new EncryptionInput.Admit(wish.name(), address, key)));
+    private static JoinRequest parseJoinRequest(FieldReader fields) {
+        var command = parseJoinCommand(fields);
+        var address = fields.text("keyAddress", MAX_ADDRESS_LENGTH).orElse(command.address());
+        return new JoinRequest(
+                command,
+                fields.text("key", MAX_KEY_LENGTH)
+                        .map(key -> new EncryptionInput.Admit(command.name(), address, key)));
     }
 
     /** The new node gets its answer when its key is told: the others know by that whom to hear. */
-    private HttpResponse join(MembershipInput.Enter wish, Optional<EncryptionInput.Admit> key) {
+    private HttpResponse join(MembershipInput.Join joinRequest, Optional<EncryptionInput.Admit> key) {
         var encryption = api.state(Singletons.ENCRYPTION);
-        if (encryption.wanted() && key.isEmpty()) {
+        if (encryption.enabled() && key.isEmpty()) {
             throw new ProblemException(
                     Code.CONFLICT,
                     "This cluster's traffic is encrypted, but this machine has no WireGuard.",
                     "Use Linux 5.6 or newer, or install wireguard-go; if wg is missing, install wireguard-tools. A container needs --cap-add NET_ADMIN --device /dev/net/tun. Or turn encryption off: run 'belay cluster encrypt --off' on a cluster node.");
         }
         // Whoever has told a key is spoken to encrypted until it says itself that it is open.
-        boolean isKnown = encryption.of(wish.name()).isPresent();
-        var told = key.filter(_ -> encryption.wanted() || isKnown);
-        if (!isKnown) {
-            told.ifPresent(half -> mustBeHeard(encryption, half));
+        boolean hasPublishedKey = encryption.keyOf(joinRequest.name()).isPresent();
+        var keyToRegister = key.filter(_ -> encryption.enabled() || hasPublishedKey);
+        if (!hasPublishedKey) {
+            keyToRegister.ifPresent(admitCommand -> validateKey(encryption, admitCommand));
         }
-        var leaving = wish.insteadOf().flatMap(members.removalRefusal());
-        var roster =
-                carry(
+        var replacementRefusal = joinRequest.replacedNode().flatMap(context.removalRefusal());
+        var memberList =
+                submit(
                         Optional.empty(),
-                        "join node %s from %s".formatted(wish.name(), wish.address()),
-                        new MembershipInput.Enter(
-                                wish.hash(),
-                                wish.name(),
-                                wish.witness(),
-                                wish.address(),
-                                wish.insteadOf(),
-                                leaving),
+                        "join node %s from %s".formatted(joinRequest.name(), joinRequest.address()),
+                        new MembershipInput.Join(
+                                joinRequest.tokenHash(),
+                                joinRequest.name(),
+                                joinRequest.witness(),
+                                joinRequest.address(),
+                                joinRequest.replacedNode(),
+                                replacementRefusal),
                         "Retrying is safe: the same token and name give the same result");
-        var after = admitted(told);
-        return Answers.json(200, Admission.of(roster, wish, after));
+        var updatedEncryption = registerKey(keyToRegister);
+        return Responses.json(200, JoinResponse.of(memberList, joinRequest, updatedEncryption));
     }
 
     /** Before the node is in the list: there it would stay, and its token be used up. */
-    private static void mustBeHeard(Encryption encryption, EncryptionInput.Admit key) {
-        if (EncryptionLife.decide(encryption, Instant.now(), key)
-                instanceof Rejected<EncryptionEvent, Void>(_, var why)) {
+    private static void validateKey(EncryptionState encryption, EncryptionInput.Admit key) {
+        if (EncryptionStateMachine.decide(encryption, Instant.now(), key)
+                instanceof Rejected<EncryptionEvent, Void>(_, var reason)) {
             throw new ProblemException(
-                    Code.CONFLICT, Carrier.sentence(why), "Nothing was changed.");
+                    Code.CONFLICT, ReplyAwaiter.asSentence(reason), "Nothing was changed.");
         }
     }
 
-    private Optional<Encryption> admitted(Optional<EncryptionInput.Admit> key) {
+    private Optional<EncryptionState> registerKey(Optional<EncryptionInput.Admit> key) {
         if (key.isEmpty()) {
             // The new node will read all that ever was, and must not follow what is over.
-            return Optional.of(api.state(Singletons.ENCRYPTION)).filter(past -> past.changes() > 0);
+            return Optional.of(api.state(Singletons.ENCRYPTION)).filter(state -> state.version() > 0);
         }
         return Optional.of(
-                api.carrier()
-                        .carry(
-                                new Carrier.Wish(
+                api.replyAwaiter()
+                        .await(
+                                new ReplyAwaiter.RequestInfo(
                                         "register key of " + key.get().node(),
                                         "/api/v1/cluster/encryption",
                                         "Retrying is safe: the same token and name give the same result",
@@ -234,49 +235,49 @@ public record MembershipResource(ApiContext api, Members members) implements Res
                                 api.entities()
                                         .request(
                                                 Singletons.ENCRYPTION, key.get(), Optional.empty()),
-                                Carrier.conflict("Fix the problem and join again.")));
+                                ReplyAwaiter.asConflict("Fix the problem and join again.")));
     }
 
-    private static MembershipInput.Enter wish(Fields fields) {
-        var nameForm = "1 to 40 characters (a-z, 0-9 or '-'), starting with a letter";
+    private static MembershipInput.Join parseJoinCommand(FieldReader fields) {
+        var nameFormat = "1 to 40 characters (a-z, 0-9 or '-'), starting with a letter";
         var name =
                 fields.required(
                         "name",
-                        fields.text("name", MOST_NAME, nameForm, MembershipResource::isName),
-                        nameForm);
-        var insteadOf = fields.text("insteadOf", MOST_NAME, nameForm, MembershipResource::isName);
-        return new MembershipInput.Enter(
+                        fields.text("name", MAX_NAME_LENGTH, nameFormat, MembershipResource::isValidName),
+                        nameFormat);
+        var replacedNode = fields.text("insteadOf", MAX_NAME_LENGTH, nameFormat, MembershipResource::isValidName);
+        return new MembershipInput.Join(
                 Secrets.hash(
-                        fields.required("token", fields.text("token", MOST_TOKEN), "the token")),
+                        fields.required("token", fields.text("token", MAX_TOKEN_LENGTH), "the token")),
                 new ServerName(name.isEmpty() ? "none" : name),
                 fields.flag("witness", false),
                 fields.required(
                         "address",
-                        fields.text("address", MOST_ADDRESS),
+                        fields.text("address", MAX_ADDRESS_LENGTH),
                         "the machine's address on the cluster network"),
-                insteadOf.map(ServerName::new),
+                replacedNode.map(ServerName::new),
                 Optional.empty());
     }
 
-    private MemberList carry(
-            Optional<Caller> caller, String what, MembershipInput wish, String repeat) {
-        return api.carrier()
-                .carry(
-                        new Carrier.Wish(what, "/api/v1/servers", repeat, true),
-                        members.isStored()
+    private MemberList submit(
+            Optional<Caller> caller, String description, MembershipInput command, String retryAdvice) {
+        return api.replyAwaiter()
+                .await(
+                        new ReplyAwaiter.RequestInfo(description, "/api/v1/servers", retryAdvice, true),
+                        context.isDynamic()
                                 ? api.entities()
                                         .request(
                                                 Singletons.MEMBERS,
-                                                wish,
-                                                caller.map(it -> it.asks(wish)))
+                                                command,
+                                                caller.map(requester -> requester.auditEvent(command)))
                                 : CompletableFuture.completedFuture(
                                         new Reply.Refused<>(
                                                 Reason.UNSUPPORTED,
-                                                MembershipLife.IN_CONFIGURATION)),
-                        Carrier.byReason(Code.SERVER_NOT_FOUND, "Nothing was changed."));
+                                                MembershipStateMachine.STATIC_MEMBERSHIP_MESSAGE)),
+                        ReplyAwaiter.mapByReason(Code.SERVER_NOT_FOUND, "Nothing was changed."));
     }
 
-    private static boolean isName(String text) {
+    private static boolean isValidName(String text) {
         try {
             var _ = new ServerName(text);
             return true;

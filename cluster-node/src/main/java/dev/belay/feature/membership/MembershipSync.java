@@ -30,75 +30,75 @@ import org.slf4j.LoggerFactory;
  */
 final class MembershipSync {
     /** A change of voters is over after so many looks, of which there is one each second. */
-    private static final int LONGER_THAN_A_CHANGE = 30;
+    private static final int MAX_REVOKED_PROMOTION_POLLS = 30;
 
     private static final Logger LOG = LoggerFactory.getLogger(MembershipSync.class);
-    private static final Duration ANSWER = Duration.ofSeconds(3);
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
 
     private final EntityRequests entities;
     private final NodeSettings settings;
     private final ClusterModel model;
     private final RaftJournal journal;
-    private final Runnable startAnew;
+    private final Runnable restart;
     private final Runnable leave;
 
-    private SavedMembers copy; // Of the looks' thread only.
+    private SavedMembers savedMembers; // Of the looks' thread only.
 
     /** How many nodes shall vote, until the list has it; 0: this node has nothing to say. */
-    private int voters;
+    private int pendingMaxVoters;
 
     /** For so many looks in a row this node has waited with a vote that it shall not have. */
-    private int waits;
+    private int revokedPromotionPolls;
 
     /**
-     * @param copy what this process started with
-     * @param startAnew ends this process at once, to start again with another vote
+     * @param savedMembers what this process started with
+     * @param restart ends this process at once, to start again with another vote
      * @param leave ends this process for good: the node is no longer in the cluster
      */
-    MembershipSync(NodeContext node, SavedMembers copy, Runnable startAnew, Runnable leave) {
+    MembershipSync(NodeContext node, SavedMembers savedMembers, Runnable restart, Runnable leave) {
         this.entities = node.entities();
         this.settings = node.settings();
-        this.copy = copy;
-        this.voters = settings.number("cluster.voters");
+        this.savedMembers = savedMembers;
+        this.pendingMaxVoters = settings.intValue("cluster.voters");
         this.model = node.model();
         this.journal = node.journal();
-        this.startAnew = startAnew;
+        this.restart = restart;
         this.leave = leave;
     }
 
-    void look() throws InterruptedException {
-        var roster = model.state(Singletons.MEMBERS);
-        if (copy.founds() && !roster.isFounded()) {
-            found();
+    void reconcile() throws InterruptedException {
+        var members = model.state(Singletons.MEMBERS);
+        if (savedMembers.isFounding() && !members.isFounded()) {
+            createCluster();
         }
         // This node's copy may be old, so only the list itself knows whether that is new.
         // Missing voters could be most of those that are left when fewer vote.
-        if (voters > 0
-                && roster.isFounded()
-                && settings.directory().missingVoters(model::isReachable).isEmpty()
-                && isTaken(new MembershipInput.Choose(voters))) {
-            LOG.info("cluster.voters applied: up to {} nodes will vote", voters);
-            voters = 0;
+        if (pendingMaxVoters > 0
+                && members.isFounded()
+                && settings.nodeDirectory().missingVoters(model::isReachable).isEmpty()
+                && tryCommit(new MembershipInput.SetMaxVoters(pendingMaxVoters))) {
+            LOG.info("cluster.voters applied: up to {} nodes will vote", pendingMaxVoters);
+            pendingMaxVoters = 0;
         }
-        if (roster.changes() > copy.changes()) {
-            follow(roster);
+        if (members.version() > savedMembers.revision()) {
+            applyMembers(members);
         }
-        if (copy.vote().isEmpty()) {
-            takeVote();
-        } else if (isToldOtherwise()) {
+        if (savedMembers.raftId().isEmpty()) {
+            reconcileNonVoter();
+        } else if (isPromotionRevoked()) {
             LOG.warn(
                     "this node's vote was revoked before it took effect; restarting the node process");
-            vote(copy.voteOf(copy.self()));
-            startAnew.run();
+            saveRaftId(savedMembers.raftIdOf(savedMembers.self()));
+            restart.run();
         } else if (hasLostVote()) {
-            vote("");
-            if (copy.nodes().stream().noneMatch(node -> node.name().equals(copy.self()))) {
+            saveRaftId("");
+            if (savedMembers.nodes().stream().noneMatch(node -> node.name().equals(savedMembers.self()))) {
                 leave.run();
                 return;
             }
             LOG.warn(
                     "this node is no longer a voter; restarting the node process (VMs keep running)");
-            startAnew.run();
+            restart.run();
         }
     }
 
@@ -106,34 +106,34 @@ final class MembershipSync {
      * Whether this node waits to be counted with a vote that the list does not give it any more. A
      * leader may still be about to count it, so that has to be so for a while.
      */
-    private boolean isToldOtherwise() {
-        boolean isSo = journal.waitsToVote() && !copy.voteOf(copy.self()).equals(copy.vote());
-        waits = isSo ? waits + 1 : 0;
-        return waits > LONGER_THAN_A_CHANGE;
+    private boolean isPromotionRevoked() {
+        boolean appearsRevoked = journal.isAwaitingPromotion() && !savedMembers.raftIdOf(savedMembers.self()).equals(savedMembers.raftId());
+        revokedPromotionPolls = appearsRevoked ? revokedPromotionPolls + 1 : 0;
+        return revokedPromotionPolls > MAX_REVOKED_PROMOTION_POLLS;
     }
 
-    private void found() throws InterruptedException {
-        var founder = copy.nodes().getFirst();
+    private void createCluster() throws InterruptedException {
+        var founder = savedMembers.nodes().getFirst();
         try {
             // No node of an older version was ever in this cluster.
-            for (int next = journal.version() + 1; next <= ClusterVersion.NEWEST; next++) {
-                journal.raise(next)
+            for (int version = journal.version() + 1; version <= ClusterVersion.NEWEST; version++) {
+                journal.upgradeVersion(version)
                         .toCompletableFuture()
-                        .get(ANSWER.toMillis(), TimeUnit.MILLISECONDS);
+                        .get(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
             }
-            boolean _ = isTaken(new MembershipInput.Establish(founder));
+            boolean _ = tryCommit(new MembershipInput.CreateCluster(founder));
         } catch (ExecutionException | TimeoutException e) {
             LOG.debug("membership is not initialized yet: {}", e.toString());
         }
     }
 
     /** Tells the list something; if it does not take that now, a later look tells it again. */
-    private boolean isTaken(MembershipInput input) throws InterruptedException {
+    private boolean tryCommit(MembershipInput input) throws InterruptedException {
         try {
             var reply =
                     entities.request(Singletons.MEMBERS, input, Optional.empty())
                             .toCompletableFuture()
-                            .get(ANSWER.toMillis(), TimeUnit.MILLISECONDS);
+                            .get(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
             return reply instanceof Reply.Done;
         } catch (ExecutionException | TimeoutException e) {
             LOG.debug("membership change {} not accepted yet: {}", input, e.toString());
@@ -141,49 +141,49 @@ final class MembershipSync {
         }
     }
 
-    private void follow(MemberList roster) {
-        LOG.info("cluster members: {}", roster.nodes().stream().map(Member::name).toList());
-        keep(new SavedMembers(copy.self(), false, copy.vote(), roster.changes(), roster.nodes()));
-        if (roster.node(copy.self()).isPresent()) {
-            settings.directory()
-                    .become(
-                            SavedMembers.nodes(
-                                    roster.nodes(), settings.directory().selfNode().port()));
+    private void applyMembers(MemberList members) {
+        LOG.info("cluster members: {}", members.nodes().stream().map(Member::name).toList());
+        save(new SavedMembers(savedMembers.self(), false, savedMembers.raftId(), members.version(), members.nodes()));
+        if (members.node(savedMembers.self()).isPresent()) {
+            settings.nodeDirectory()
+                    .update(
+                            SavedMembers.toNodes(
+                                    members.nodes(), settings.nodeDirectory().selfNode().port()));
         }
     }
 
     /** Without a vote, so the journal does not need this node in this moment. */
-    private void takeVote() {
-        var seat = copy.nodes().stream().filter(node -> node.name().equals(copy.self())).findAny();
-        if (seat.isEmpty()) {
+    private void reconcileNonVoter() {
+        var member = savedMembers.nodes().stream().filter(node -> node.name().equals(savedMembers.self())).findAny();
+        if (member.isEmpty()) {
             leave.run();
-        } else if (seat.get().votes()) {
+        } else if (member.get().hasVote()) {
             LOG.warn(
                     "this node is becoming a voter; restarting the node process (VMs keep running)");
-            vote(seat.get().vote());
-            startAnew.run();
+            saveRaftId(member.get().raftId());
+            restart.run();
         }
     }
 
     private boolean hasLostVote() throws InterruptedException {
         try {
-            return journal.hasLostVote()
+            return journal.wasRemovedAsVoter()
                     .toCompletableFuture()
-                    .get(ANSWER.toMillis(), TimeUnit.MILLISECONDS);
+                    .get(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException _) {
             return false; // Nobody says so.
         }
     }
 
     /** Notes with which vote the next process of this node starts; empty: with none. */
-    private void vote(String id) {
-        keep(new SavedMembers(copy.self(), false, id, copy.changes(), copy.nodes()));
+    private void saveRaftId(String raftId) {
+        save(new SavedMembers(savedMembers.self(), false, raftId, savedMembers.revision(), savedMembers.nodes()));
     }
 
-    private void keep(SavedMembers next) {
+    private void save(SavedMembers updated) {
         try {
-            next.write(settings.dataDir());
-            copy = next;
+            updated.write(settings.dataDir());
+            savedMembers = updated;
         } catch (IOException e) {
             throw new IllegalStateException(
                     "Cannot save the node list in " + settings.dataDir(), e);

@@ -15,41 +15,41 @@ import java.util.stream.Collectors;
  * While this node leads the journal, compares each second who shall vote, by the list of nodes,
  * with who does, and lets Raft take one step. Whoever leads next goes on from what there is then.
  *
- * @param port that of all voters' Raft peers
+ * @param raftPort that of all voters' Raft peers
  */
-record VoterReconciler(ClusterModel model, RaftJournal journal, int port) {
+record VoterReconciler(ClusterModel model, RaftJournal journal, int raftPort) {
     /** Longer than the journal gives a step. */
-    private static final Duration STEP = Duration.ofSeconds(20);
+    private static final Duration STEP_TIMEOUT = Duration.ofSeconds(20);
 
-    void look() throws InterruptedException {
-        long read = model.newest(Singletons.MEMBERS.persistenceId());
-        var roster = model.state(Singletons.MEMBERS);
-        if (!journal.isLeader() || !roster.isFounded()) {
+    void reconcile() throws InterruptedException {
+        long appliedSequenceNr = model.lastSequenceNr(Singletons.MEMBERS.persistenceId());
+        var members = model.state(Singletons.MEMBERS);
+        if (!journal.isLeader() || !members.isFounded()) {
             return;
         }
-        var shall =
-                roster.nodes().stream()
-                        .filter(Member::votes)
+        var desiredVoters =
+                members.nodes().stream()
+                        .filter(Member::hasVote)
                         .collect(
                                 Collectors.toMap(
-                                        Member::vote,
+                                        Member::raftId,
                                         node ->
-                                                HostAddress.beforePort(node.address())
+                                                HostAddress.withBrackets(node.address())
                                                         + ":"
-                                                        + port));
-        if (journal.hasVoters(shall.keySet())) {
+                                                        + raftPort));
+        if (journal.hasVoters(desiredVoters.keySet())) {
             return;
         }
         try {
             // This node's copy may lag, and voters must not be those of an old list.
-            long newest =
-                    journal.highest(Singletons.MEMBERS.persistenceId())
+            long highestSequenceNr =
+                    journal.highestSequenceNr(Singletons.MEMBERS.persistenceId())
                             .toCompletableFuture()
-                            .get(STEP.toMillis(), TimeUnit.MILLISECONDS);
-            if (newest == read) {
-                journal.changeVoters(shall)
+                            .get(STEP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+            if (highestSequenceNr == appliedSequenceNr) {
+                journal.changeVoters(desiredVoters)
                         .toCompletableFuture()
-                        .get(STEP.toMillis(), TimeUnit.MILLISECONDS);
+                        .get(STEP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
             }
         } catch (ExecutionException | TimeoutException e) {
             throw new IllegalStateException("Voter change failed", e);

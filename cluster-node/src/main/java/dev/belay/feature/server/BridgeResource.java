@@ -2,11 +2,11 @@ package dev.belay.feature.server;
 
 import dev.belay.http.Handlers;
 import dev.belay.http.ApiContext;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.model.ServerName;
-import dev.belay.server.ServerDesk;
+import dev.belay.server.ServerQueryHandler;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -17,7 +17,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /bridges}: the networks that VMs can be attached to. */
 record BridgeResource(ApiContext api) implements Resource {
-    private static final int SINCE = 3;
+    private static final int MIN_CLUSTER_VERSION = 3;
 
     private record Bridge(String name, List<String> servers) {}
 
@@ -27,23 +27,23 @@ record BridgeResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse list(HttpRequest request) {
-        Query.of(request);
-        List<ServerName> asked =
-                api.reader().version() < SINCE ? List.of() : api.servers().reachable();
-        var answers =
+        QueryParameters.of(request);
+        List<ServerName> serversToQuery =
+                api.reader().version() < MIN_CLUSTER_VERSION ? List.of() : api.servers().reachableServers();
+        var replies =
                 Handlers.await(
                         api.servers()
                                 .askEach(
-                                        asked, ServerDesk.ListBridges::new, Duration.ofSeconds(1)));
-        var servers = new TreeMap<String, Set<String>>();
-        answers.forEach((server, answer) ->
-                answer.names()
+                                        serversToQuery, ServerQueryHandler.ListBridges::new, Duration.ofSeconds(1)));
+        var serversByBridge = new TreeMap<String, Set<String>>();
+        replies.forEach((server, reply) ->
+                reply.names()
                         .forEach(name ->
-                                servers.computeIfAbsent(name, _ -> new TreeSet<>())
+                                serversByBridge.computeIfAbsent(name, _ -> new TreeSet<>())
                                         .add(server.value())));
-        return api.show(
-                servers.entrySet().stream()
-                        .map(one -> new Bridge(one.getKey(), List.copyOf(one.getValue())))
+        return api.respondWith(
+                serversByBridge.entrySet().stream()
+                        .map(entry -> new Bridge(entry.getKey(), List.copyOf(entry.getValue())))
                         .toList());
     }
 }

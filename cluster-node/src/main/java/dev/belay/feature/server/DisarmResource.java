@@ -1,16 +1,16 @@
 package dev.belay.feature.server;
 
 import dev.belay.decision.cluster.ClusterInput;
-import dev.belay.decision.cluster.ClusterLife;
+import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.entity.Reply;
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Carrier;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
@@ -22,8 +22,8 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /disarm} and {@code /arm}: automatic moves, off for a while and on again. */
 record DisarmResource(ApiContext api) implements Resource {
-    private static final int MOST_REASON = 200;
-    private static final int MOST_BY = 60;
+    private static final int MAX_REASON_LENGTH = 200;
+    private static final int MAX_REQUESTER_LENGTH = 60;
 
     @Override
     public void register(RouteTable routes) {
@@ -33,13 +33,13 @@ record DisarmResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse show(HttpRequest request) {
-        Query.of(request);
-        return Answers.json(200, DisarmView.of(api.reader().cluster()));
+        QueryParameters.of(request);
+        return Responses.json(200, DisarmView.of(api.reader().cluster()));
     }
 
     private HttpResponse disarm(HttpRequest request) {
-        Query.of(request);
-        var wish =
+        QueryParameters.of(request);
+        var command =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
                         "forSeconds and reason",
@@ -49,45 +49,45 @@ record DisarmResource(ApiContext api) implements Resource {
                                                 fields.number(
                                                         "forSeconds",
                                                         1,
-                                                        (int) ClusterLife.LONGEST.toSeconds(),
+                                                        (int) ClusterStateMachine.MAX_DISARM_DURATION.toSeconds(),
                                                         Optional.empty())),
-                                        fields.text("by", MOST_BY)
+                                        fields.text("by", MAX_REQUESTER_LENGTH)
                                                 .orElse(Caller.of(request).name()),
                                         fields.required(
                                                 "reason",
-                                                fields.text("reason", MOST_REASON),
+                                                fields.text("reason", MAX_REASON_LENGTH),
                                                 "a reason for disarming automatic failover")));
-        return carry(
+        return submit(
                 Caller.of(request),
                 "disarm",
-                wish,
+                command,
                 "Retrying is safe: each request restarts the timer");
     }
 
     private HttpResponse arm(HttpRequest request) {
-        Query.of(request);
-        return carry(
+        QueryParameters.of(request);
+        return submit(
                 Caller.of(request),
                 "arm",
                 new ClusterInput.Arm(),
                 "Retrying is safe: arming an armed cluster has no effect");
     }
 
-    private HttpResponse carry(
-            Caller caller, String what, ClusterInput.Request wish, String repeat) {
+    private HttpResponse submit(
+            Caller caller, String description, ClusterInput.Request command, String retryAdvice) {
         var state =
-                api.carrier()
-                        .carry(
-                                new Carrier.Wish(what, "/api/v1/disarm", repeat, true),
-                                api.entities().request(wish, caller.asks(wish)),
-                                DisarmResource::refused);
-        return Answers.json(200, DisarmView.of(state));
+                api.replyAwaiter()
+                        .await(
+                                new ReplyAwaiter.RequestInfo(description, "/api/v1/disarm", retryAdvice, true),
+                                api.entities().request(command, caller.auditEvent(command)),
+                                DisarmResource::toProblem);
+        return Responses.json(200, DisarmView.of(state));
     }
 
-    private static Problem refused(Reply.Refused<ClusterState> refused) {
+    private static Problem toProblem(Reply.Refused<ClusterState> refusal) {
         return new Problem(
                 Code.UNSUPPORTED,
-                Carrier.sentence(refused.message()),
+                ReplyAwaiter.asSentence(refusal.message()),
                 "Correct the request and try again.");
     }
 }

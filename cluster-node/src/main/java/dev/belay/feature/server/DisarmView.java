@@ -1,7 +1,8 @@
 package dev.belay.feature.server;
 
+import dev.belay.model.WireName;
 import dev.belay.decision.cluster.ClusterState;
-import dev.belay.decision.cluster.Disarming;
+import dev.belay.decision.cluster.DisarmPeriod;
 import java.time.Instant;
 import java.util.Optional;
 
@@ -13,17 +14,17 @@ public record DisarmView(
         boolean disarmed,
         Optional<Instant> since,
         Optional<Instant> until,
-        Optional<String> by,
+        @WireName("by") Optional<String> requestedBy,
         Optional<String> reason,
-        Optional<Long> leftSeconds) {
+        @WireName("leftSeconds") Optional<Long> remainingSeconds) {
     static DisarmView of(ClusterState state) {
-        var disarming = state.disarming();
+        var disarmPeriod = state.disarmPeriod();
         return new DisarmView(
-                disarming.isPresent(),
-                disarming.map(Disarming::at),
-                disarming.map(Disarming::until),
-                disarming.map(Disarming::by),
-                disarming.map(Disarming::reason),
-                disarming.map(why -> why.left(Instant.now()).toSeconds()));
+                disarmPeriod.isPresent(),
+                disarmPeriod.map(DisarmPeriod::at),
+                disarmPeriod.map(DisarmPeriod::until),
+                disarmPeriod.map(DisarmPeriod::requestedBy),
+                disarmPeriod.map(DisarmPeriod::reason),
+                disarmPeriod.map(period -> period.remaining(Instant.now()).toSeconds()));
     }
 }

@@ -2,8 +2,8 @@ package dev.belay.feature.server;
 
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
-import dev.belay.decision.server.ServerState.Known;
-import dev.belay.decision.vm.words.Departure;
+import dev.belay.decision.server.ServerState.Registered;
+import dev.belay.decision.vm.words.VmEvacuationStatus;
 import dev.belay.http.Caller;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -21,52 +21,52 @@ public record MaintenanceView(
         Instant since,
         boolean restartVms,
         boolean empty,
-        List<Departure> remaining,
+        List<VmEvacuationStatus> remaining,
         List<VmName> unprotected) {
 
     static Optional<MaintenanceView> of(NodeInfo node, ClusterReader reader) {
         return node.server()
                 .flatMap(state ->
-                        state instanceof Known known ? Optional.of(known) : Optional.empty())
+                        state instanceof Registered registered ? Optional.of(registered) : Optional.empty())
                 .flatMap(server -> of(server, reader));
     }
 
-    private static Optional<MaintenanceView> of(Known server, ClusterReader reader) {
+    private static Optional<MaintenanceView> of(Registered server, ClusterReader reader) {
         return server.maintenance()
-                .map(now -> {
+                .map(maintenance -> {
                     var vms = reader.vms();
-                    var remaining = Departure.of(server, now, vms, reader.view());
+                    var remaining = VmEvacuationStatus.of(server, maintenance, vms, reader.view());
                     return new MaintenanceView(
-                            now.since(),
-                            now.restartVms(),
+                            maintenance.since(),
+                            maintenance.restartVms(),
                             remaining.isEmpty(),
                             remaining,
-                            Departure.unprotected(server.server().name(), vms));
+                            VmEvacuationStatus.unprotectedVms(server.server().name(), vms));
                 });
     }
 
-    MaintenanceView seenBy(Caller caller) {
+    MaintenanceView filterFor(Caller caller) {
         return new MaintenanceView(
                 since,
                 restartVms,
                 empty,
-                remaining.stream().filter(one -> caller.mayAskFor(one.vm())).toList(),
-                unprotected.stream().filter(caller::mayAskFor).toList());
+                remaining.stream().filter(status -> caller.canAccess(status.vm())).toList(),
+                unprotected.stream().filter(caller::canAccess).toList());
     }
 
-    String inWords(ServerName server) {
+    String describe(ServerName server) {
         return "It is in maintenance mode and accepts no VMs (to exit: belay server activate %s). %s"
-                .formatted(server, left());
+                .formatted(server, describeProgress());
     }
 
-    private String left() {
+    private String describeProgress() {
         if (empty) {
             return "Evacuation is complete.";
         }
-        long stay = remaining.stream().filter(departure -> !departure.moves()).count();
-        return stay == 0
+        long blockedCount = remaining.stream().filter(status -> !status.inProgress()).count();
+        return blockedCount == 0
                 ? "VMs still being evacuated: %d.".formatted(remaining.size())
                 : "VMs still on this server, or down since leaving it: %d (%d requiring manual action)."
-                        .formatted(remaining.size(), stay);
+                        .formatted(remaining.size(), blockedCount);
     }
 }

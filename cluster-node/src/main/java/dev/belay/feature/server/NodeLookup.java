@@ -4,7 +4,7 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import java.util.Comparator;
 import java.util.stream.Stream;
 
@@ -28,10 +28,10 @@ public record NodeLookup(ClusterReader reader) {
                         new ProblemException(
                                 Code.SERVER_NOT_FOUND,
                                 "There is no server or witness named '%s' in the cluster."
-                                        .formatted(Fields.shown(name)),
+                                        .formatted(FieldReader.toDisplayText(name)),
                                 "Cluster nodes: "
                                         + String.join(
-                                                ", ", nodes().map(n -> n.name().value()).toList())
+                                                ", ", nodes().map(node -> node.name().value()).toList())
                                         + "."));
     }
 

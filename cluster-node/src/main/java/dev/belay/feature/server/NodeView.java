@@ -1,17 +1,18 @@
 package dev.belay.feature.server;
 
+import dev.belay.model.WireName;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
-import dev.belay.decision.Qemu;
-import dev.belay.decision.cluster.Disarming;
-import dev.belay.decision.cluster.Votes;
+import dev.belay.decision.QemuInfo;
+import dev.belay.decision.cluster.DisarmPeriod;
+import dev.belay.decision.cluster.QuorumStatus;
 import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.server.ServerState.Doubted;
+import dev.belay.decision.server.ServerState.Suspect;
 import dev.belay.decision.server.ServerState.Fenced;
 import dev.belay.decision.server.ServerState.Fencing;
-import dev.belay.decision.server.ServerState.Known;
+import dev.belay.decision.server.ServerState.Registered;
 import dev.belay.decision.server.ServerState.Live;
 import dev.belay.decision.server.ServerState.Server;
 import dev.belay.decision.server.ServerState.Unknown;
@@ -39,7 +40,7 @@ import java.util.stream.Stream;
  * @param components how its parts are, as far as it has told
  * @param openToAll whether its API answers anybody who reaches it; null while it is not told
  * @param cutOffFrom nodes that it does not hear, or that do not hear it, though others hear both
- * @param needed whether all VMs stand still without it, as too few other voters answer
+ * @param neededForQuorum whether all VMs stand still without it, as too few other voters answer
  */
 public record NodeView(
         ServerName name,
@@ -67,19 +68,19 @@ public record NodeView(
         List<Component> components,
         Optional<Boolean> openToAll,
         List<ServerName> cutOffFrom,
-        boolean needed) {
+        @WireName("needed") boolean neededForQuorum) {
 
     static NodeView of(
             NodeInfo node,
             List<VmName> secondaries,
             Optional<MaintenanceView> maintenance,
-            Optional<Disarming> disarming,
-            Votes votes) {
+            Optional<DisarmPeriod> disarmPeriod,
+            QuorumStatus quorum) {
         var server =
                 node.server()
                         .flatMap(state ->
-                                state instanceof Known known
-                                        ? Optional.of(known.server())
+                                state instanceof Registered registered
+                                        ? Optional.of(registered.server())
                                         : Optional.empty());
         var live = node.server().flatMap(ServerState::live);
         var qemu = live.flatMap(Live::qemu);
@@ -92,33 +93,33 @@ public record NodeView(
                 node.address(),
                 node.api(),
                 node.voter(),
-                server.map(s -> s.incarnation().value()),
+                server.map(registeredServer -> registeredServer.incarnation().value()),
                 server.map(Server::memoryMiB),
                 live.map(Live::reservedMiB),
                 live.map(Live::freeMiB),
-                qemu.map(Qemu::version),
-                qemu.map(Qemu::machine),
-                qemu.map(Qemu::accelerator),
-                qemu.map(Qemu::cpu),
-                qemu.map(told -> told.unproven().isEmpty()),
+                qemu.map(QemuInfo::version),
+                qemu.map(QemuInfo::machine),
+                qemu.map(QemuInfo::accelerator),
+                qemu.map(QemuInfo::cpu),
+                qemu.map(info -> info.lockstepProblem().isEmpty()),
                 node.vms(),
                 secondaries,
                 maintenance,
-                standing(node, disarming)
-                        + cut(node)
-                        + clock(node)
-                        + votes.without(node.name()).map(why -> " " + why).orElse("")
-                        + fenceAgent(node)
-                        + maintenance.map(m -> " " + m.inWords(node.name())).orElse(""),
-                node.clockAhead().map(ahead -> Math.round(ahead.toMillis() / 1000.0)),
-                sick(components).map(Component::health).max(Comparator.naturalOrder()),
+                describeState(node, disarmPeriod)
+                        + describeLostConnections(node)
+                        + describeClockSkew(node)
+                        + quorum.quorumLossWarning(node.name()).map(warning -> " " + warning).orElse("")
+                        + describeFenceAgentError(node)
+                        + maintenance.map(view -> " " + view.describe(node.name())).orElse(""),
+                node.clockAhead().map(offset -> Math.round(offset.toMillis() / 1000.0)),
+                unhealthyComponents(components).map(Component::health).max(Comparator.naturalOrder()),
                 components,
                 node.openToAll(),
                 node.cutOffFrom(),
-                !votes.canSpare(node.name()));
+                !quorum.canLose(node.name()));
     }
 
-    private static String cut(NodeInfo node) {
+    private static String describeLostConnections(NodeInfo node) {
         return node.cutOffFrom().isEmpty()
                 ? ""
                 : " It has no connection to %s, although other nodes can reach both sides. Check the network between them."
@@ -128,37 +129,37 @@ public record NodeView(
                                         .collect(Collectors.joining(", ")));
     }
 
-    private static String clock(NodeInfo node) {
+    private static String describeClockSkew(NodeInfo node) {
         return node.clockAhead()
-                .map(ahead ->
+                .map(offset ->
                         " Its clock is %d s %s the node you are connected to. Synchronize the clocks with NTP."
                                 .formatted(
-                                        Math.round(ahead.abs().toMillis() / 1000.0),
-                                        ahead.isNegative() ? "behind" : "ahead of"))
+                                        Math.round(offset.abs().toMillis() / 1000.0),
+                                        offset.isNegative() ? "behind" : "ahead of"))
                 .orElse("");
     }
 
-    private static String fenceAgent(NodeInfo node) {
-        return node.fenceAgentTrouble()
-                .map(why ->
+    private static String describeFenceAgentError(NodeInfo node) {
+        return node.fenceAgentError()
+                .map(error ->
                         " Its fence agent does not work from the node you are connected to: "
-                                + why
+                                + error
                                 + ".")
                 .orElse("");
     }
 
-    private static Stream<Component> sick(List<Component> components) {
+    private static Stream<Component> unhealthyComponents(List<Component> components) {
         return components.stream().filter(Component::isSick);
     }
 
-    private static String inWords(List<Component> components) {
-        return sick(components)
-                .map(part -> " " + ServerExplanation.asSentence(ServerExplanation.sick(part)))
+    private static String describeUnhealthyComponents(List<Component> components) {
+        return unhealthyComponents(components)
+                .map(component -> " " + ServerExplanation.asSentence(ServerExplanation.unhealthyReason(component)))
                 .collect(Collectors.joining());
     }
 
     /** Where it stands and why, without what else there is to say of it. */
-    public static String standing(NodeInfo node, Optional<Disarming> disarming) {
+    public static String describeState(NodeInfo node, Optional<DisarmPeriod> disarmPeriod) {
         if (node.state().equals("absent") && node.role().equals("server")) {
             return "The server is configured but has never joined the cluster. Start Belay on it.";
         }
@@ -167,16 +168,16 @@ public record NodeView(
                     ? "The witness provides a quorum vote and runs no VMs."
                     : "The witness is not responding. VMs keep running, but if it is down, one more node failure may pause them all.";
         }
-        return explanation(node, node.server().orElse(new Unknown()), disarming)
+        return describeServerState(node, node.server().orElse(new Unknown()), disarmPeriod)
                 + node.server()
                         .filter(state ->
-                                state instanceof Known known && known.losses().quarantined())
-                        .map(_ -> " Also, " + ServerExplanation.quarantined(node.name()) + ".")
+                                state instanceof Registered registered && registered.failures().quarantined())
+                        .map(_ -> " Also, " + ServerExplanation.quarantineReason(node.name()) + ".")
                         .orElse("");
     }
 
-    private static String explanation(
-            NodeInfo node, ServerState state, Optional<Disarming> disarming) {
+    private static String describeServerState(
+            NodeInfo node, ServerState state, Optional<DisarmPeriod> disarmPeriod) {
         return switch (state) {
             case Unknown _ ->
                     "The server has not been admitted yet. It will be admitted once it connects and the cluster has quorum.";
@@ -184,35 +185,35 @@ public record NodeView(
                     "The server is up, with %d of %d MiB reserved for VMs."
                                     .formatted(live.reservedMiB(), live.server().memoryMiB())
                             + live.qemu()
-                                    .flatMap(Qemu::unproven)
-                                    .map(why -> " Lockstep is unavailable: " + why + ".")
+                                    .flatMap(QemuInfo::lockstepProblem)
+                                    .map(reason -> " Lockstep is unavailable: " + reason + ".")
                                     .orElse("")
-                            + inWords(live.components());
-            case Live live when live.freeze().isPresent() ->
-                    "The server is not responding. " + ServerExplanation.frozen(node.name()) + ".";
+                            + describeUnhealthyComponents(live.components());
+            case Live live when live.fencingSuspension().isPresent() ->
+                    "The server is not responding. " + ServerExplanation.fencingSuspendedMessage(node.name()) + ".";
             case Live _ when node.state().equals("out-of-reach") ->
                     "The server is not responding to this node. "
-                            + ServerExplanation.outOfReach()
+                            + ServerExplanation.unreachablePairMessage()
                             + ".";
             case Live _ ->
                     "The server is not responding to this node. "
-                            + disarming
-                                    .map(why ->
-                                            "It has not been fenced because " + why.inWords() + ".")
+                            + disarmPeriod
+                                    .map(reason ->
+                                            "It has not been fenced because " + reason.describe() + ".")
                                     .orElse(
                                             "If it stays unreachable from all nodes, it will be fenced and its VMs will fail over.");
-            case Doubted _ ->
+            case Suspect _ ->
                     "The server is not responding. If it reconnects before its lease expires, its VMs keep running. Otherwise it will be fenced and its VMs will fail over.";
             case Fencing fencing ->
                     "The server is down and its lease is no longer being renewed. Its VMs will fail over as soon as fencing is confirmed."
                             + fencing.agentFailure()
-                                    .map(why -> " Its fence agent failed: " + why)
+                                    .map(reason -> " Its fence agent failed: " + reason)
                                     .orElse("");
-            case Fenced fenced -> "The server is fenced: %s.".formatted(proof(fenced));
+            case Fenced fenced -> "The server is fenced: %s.".formatted(describeFencingProof(fenced));
         };
     }
 
-    private static String proof(Fenced fenced) {
+    private static String describeFencingProof(Fenced fenced) {
         return switch (fenced.proof().kind()) {
             case LEASE -> "its lease expired, so no VM is running on it";
             case AGENT -> "its fence agent powered it off";

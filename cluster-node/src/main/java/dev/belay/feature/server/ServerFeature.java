@@ -30,7 +30,7 @@ public final class ServerFeature {
         return List.of(
                 new ServerResource(api, readmission),
                 new DisarmResource(api),
-                new SpreadResource(api),
+                new RebalanceResource(api),
                 new BridgeResource(api));
     }
 

@@ -4,14 +4,14 @@ import dev.belay.model.WireNames;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.entity.Reply;
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Carrier;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem.Code;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
@@ -29,71 +29,71 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 record ServerResource(
         ApiContext api, Function<ServerName, CompletionStage<Reply<NodeInfo>>> readmission)
         implements Resource {
-    private static final int MOST_NAME = 60;
-    private static final String RESTART = "restartVms";
+    private static final int MAX_NAME_LENGTH = 60;
+    private static final String RESTART_VMS_PARAMETER = "restartVms";
 
     @Override
     public void register(RouteTable routes) {
         routes.on("listServers", this::list);
         routes.onNamed("showServer", this::show);
-        routes.onNamed("releaseServer", this::release);
-        routes.onNamed("maintainServer", this::maintain);
-        routes.onNamed("activateServer", this::activate);
-        routes.onNamed("confirmServerOff", this::confirmOff);
+        routes.onNamed("releaseServer", this::endQuarantine);
+        routes.onNamed("maintainServer", this::beginMaintenance);
+        routes.onNamed("activateServer", this::endMaintenance);
+        routes.onNamed("confirmServerOff", this::confirmPoweredOff);
         routes.onNamed("readmitServer", this::readmit);
     }
 
     private HttpResponse list(HttpRequest request) {
-        Query.of(request);
+        QueryParameters.of(request);
         var caller = Caller.of(request);
-        return api.show(
-                new NodeLookup(api.reader()).nodes().map(node -> shown(node, caller)).toList());
+        return api.respondWith(
+                new NodeLookup(api.reader()).nodes().map(node -> toView(node, caller)).toList());
     }
 
     private HttpResponse show(String name, HttpRequest request) {
-        Query.of(request);
-        return api.show(shown(new NodeLookup(api.reader()).node(name), Caller.of(request)));
+        QueryParameters.of(request);
+        return api.respondWith(toView(new NodeLookup(api.reader()).node(name), Caller.of(request)));
     }
 
-    private HttpResponse release(String name, HttpRequest request) {
-        Query.of(request);
-        return carry(
+    private HttpResponse endQuarantine(String name, HttpRequest request) {
+        QueryParameters.of(request);
+        return submit(
                 Caller.of(request),
                 new NodeLookup(api.reader()).server(name),
                 new ServerInput.EndQuarantine(),
                 "Retrying is safe: releasing a server that is not quarantined has no effect");
     }
 
-    private HttpResponse maintain(String name, HttpRequest request) {
-        boolean restart = Query.of(request, RESTART).flag(RESTART, false);
-        return carry(
+    private HttpResponse beginMaintenance(String name, HttpRequest request) {
+        boolean restartVms = QueryParameters.of(request, RESTART_VMS_PARAMETER).flag(RESTART_VMS_PARAMETER, false);
+        return submit(
                 Caller.of(request),
                 new NodeLookup(api.reader()).server(name),
-                new ServerInput.BeginMaintenance(restart),
+                new ServerInput.BeginMaintenance(restartVms),
                 "Retrying is safe: a server in maintenance mode stays in maintenance mode");
     }
 
-    private HttpResponse activate(String name, HttpRequest request) {
-        Query.of(request);
-        return carry(
+    private HttpResponse endMaintenance(String name, HttpRequest request) {
+        QueryParameters.of(request);
+        return submit(
                 Caller.of(request),
                 new NodeLookup(api.reader()).server(name),
                 new ServerInput.EndMaintenance(),
                 "Retrying is safe: activating an active server has no effect");
     }
 
-    private HttpResponse confirmOff(String name, HttpRequest request) {
-        Query.of(request);
+    private HttpResponse confirmPoweredOff(String name, HttpRequest request) {
+        QueryParameters.of(request);
         var server = new NodeLookup(api.reader()).server(name);
         RequestBody.read(
                 (HttpEntity.Strict) request.entity(),
                 "the field confirm",
                 fields -> {
-                    var form = "the name of the powered-off server, '" + name + "'";
+                    var expectedValue = "the name of the powered-off server, '" + name + "'";
                     return fields.required(
-                            "confirm", fields.text("confirm", MOST_NAME, form, name::equals), form);
+                            "confirm", fields.text("confirm", MAX_NAME_LENGTH, expectedValue, name::equals), expectedValue);
                 });
-        return carry(
+        return submit(
                 Caller.of(request),
                 server,
                 new ServerInput.ConfirmOff(incarnation(server), server.reachable()),
@@ -101,64 +101,64 @@ record ServerResource(
     }
 
     private HttpResponse readmit(String name, HttpRequest request) {
-        Query.of(request);
+        QueryParameters.of(request);
         var node = new NodeLookup(api.reader()).node(name);
-        return carry(
+        return submit(
                 node,
                 "Readmission",
                 readmission.apply(node.name()),
                 "Retrying is safe as long as the node has not been restarted");
     }
 
-    private HttpResponse carry(
-            Caller caller, NodeInfo server, ServerInput.Request request, String repeat) {
-        return carry(
+    private HttpResponse submit(
+            Caller caller, NodeInfo server, ServerInput.Request request, String retryAdvice) {
+        return submit(
                 server,
                 WireNames.of(request.getClass()),
-                api.entities().request(server.name(), request, caller.asks(request)),
-                repeat);
+                api.entities().request(server.name(), request, caller.auditEvent(request)),
+                retryAdvice);
     }
 
-    private HttpResponse carry(
-            NodeInfo node, String what, CompletionStage<Reply<NodeInfo>> asked, String repeat) {
-        var wish =
-                new Carrier.Wish(
-                        "%s for server %s".formatted(what, node.name()),
+    private HttpResponse submit(
+            NodeInfo node, String action, CompletionStage<Reply<NodeInfo>> pendingReply, String retryAdvice) {
+        var requestInfo =
+                new ReplyAwaiter.RequestInfo(
+                        "%s for server %s".formatted(action, node.name()),
                         "/api/v1/servers/" + node.name(),
-                        repeat,
+                        retryAdvice,
                         true);
-        var carried =
-                api.carrier()
-                        .carry(
-                                wish,
-                                asked,
-                                Carrier.byReason(
+        var updatedNode =
+                api.replyAwaiter()
+                        .await(
+                                requestInfo,
+                                pendingReply,
+                                ReplyAwaiter.mapByReason(
                                         Code.SERVER_NOT_FOUND,
                                         "Check the server's status: belay server list, belay server show, or the 'explanation' field of GET /api/v1/servers."));
-        return Answers.json(202, shown(carried, Caller.ROOT));
+        return Responses.json(202, toView(updatedNode, Caller.ROOT));
     }
 
     private static Incarnation incarnation(NodeInfo server) {
-        return server.server().orElse(new ServerState.Unknown()) instanceof ServerState.Known known
-                ? known.server().incarnation()
+        return server.server().orElse(new ServerState.Unknown()) instanceof ServerState.Registered registered
+                ? registered.server().incarnation()
                 : Incarnation.NONE;
     }
 
     /** Somebody who may ask for some VMs only sees no others there. */
-    private NodeView shown(NodeInfo node, Caller caller) {
+    private NodeView toView(NodeInfo node, Caller caller) {
         return NodeView.of(
-                node.withVms(node.vms().stream().filter(caller::mayAskFor).toList()),
-                secondaries(node).stream().filter(caller::mayAskFor).toList(),
-                MaintenanceView.of(node, api.reader()).map(now -> now.seenBy(caller)),
-                api.reader().cluster().disarming(),
+                node.withVms(node.vms().stream().filter(caller::canAccess).toList()),
+                vmsWithSecondaryOn(node).stream().filter(caller::canAccess).toList(),
+                MaintenanceView.of(node, api.reader()).map(maintenance -> maintenance.filterFor(caller)),
+                api.reader().cluster().disarmPeriod(),
                 api.reader().view().votes());
     }
 
-    private List<VmName> secondaries(NodeInfo node) {
+    private List<VmName> vmsWithSecondaryOn(NodeInfo node) {
         return api.reader().vms().stream()
                 .filter(vm ->
-                        Rights.secondary(vm)
-                                .filter(right -> right.server().equals(node.name()))
+                        RunRights.secondary(vm)
+                                .filter(runRight -> runRight.server().equals(node.name()))
                                 .isPresent())
                 .map(vm -> vm.vm().spec().name())
                 .toList();

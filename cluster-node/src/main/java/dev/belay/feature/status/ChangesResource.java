@@ -1,10 +1,10 @@
 package dev.belay.feature.status;
 
 import dev.belay.admin.ClusterReader;
-import dev.belay.http.Admitted;
+import dev.belay.http.Reauthentication;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Json;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import java.time.Duration;
@@ -27,12 +27,12 @@ import org.apache.pekko.util.ByteString;
  */
 final class ChangesResource extends AllDirectives implements Resource {
     /** Nobody sees more pictures in a second than this leaves. */
-    private static final Duration PACE = Duration.ofMillis(250);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
 
     /** After so many looks without a change it is told again. */
-    private static final int QUIET = 8;
+    private static final int POLLS_PER_HEARTBEAT = 8;
 
-    private static final Marshaller<Source<ByteString, ?>, RequestEntity> STREAM =
+    private static final Marshaller<Source<ByteString, ?>, RequestEntity> EVENT_STREAM =
             Marshaller.withFixedContentType(
                     MediaTypes.TEXT_EVENT_STREAM.toContentType(),
                     events ->
@@ -51,40 +51,40 @@ final class ChangesResource extends AllDirectives implements Resource {
     }
 
     private Route stream(HttpRequest request) {
-        Query.of(request);
+        QueryParameters.of(request);
         return completeOK(
-                Source.tick(Duration.ZERO, PACE, PACE)
-                        .map(_ -> now())
+                Source.tick(Duration.ZERO, POLL_INTERVAL, POLL_INTERVAL)
+                        .map(_ -> currentEvent())
                         .statefulMapConcat(() -> {
-                            var told = new Told();
-                            return told::next;
+                            var deduplicator = new Deduplicator();
+                            return deduplicator::filter;
                         })
-                        .via(Admitted.whileIn(request)),
-                STREAM);
+                        .via(Reauthentication.whileAuthenticated(request)),
+                EVENT_STREAM);
     }
 
-    private String now() {
+    private String currentEvent() {
         return "data:%s\n\n"
                 .formatted(
-                        Json.text(
+                        Json.serialize(
                                 Map.of(
-                                        "changes", reader.changes(),
+                                        "changes", reader.changeCount(),
                                         "current", reader.isCurrent())));
     }
 
     /** What one page heard last. */
-    private static final class Told {
-        private String last = "";
-        private int quiet;
+    private static final class Deduplicator {
+        private String lastEvent = "";
+        private int pollsSinceLastEvent;
 
-        private List<ByteString> next(String now) {
-            quiet++;
-            if (now.equals(last) && quiet < QUIET) {
+        private List<ByteString> filter(String event) {
+            pollsSinceLastEvent++;
+            if (event.equals(lastEvent) && pollsSinceLastEvent < POLLS_PER_HEARTBEAT) {
                 return List.of();
             }
-            last = now;
-            quiet = 0;
-            return List.of(ByteString.fromString(now));
+            lastEvent = event;
+            pollsSinceLastEvent = 0;
+            return List.of(ByteString.fromString(event));
         }
     }
 }

@@ -4,13 +4,13 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.cluster.Disarming;
+import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.ObservedNode;
-import dev.belay.decision.status.ObservedNode.Standing;
+import dev.belay.decision.status.ObservedNode.Status;
 import dev.belay.feature.server.NodeView;
 import dev.belay.http.Caller;
 import java.time.Instant;
@@ -27,76 +27,76 @@ public final class ClusterObserver {
     private ClusterObserver() {}
 
     /** All of it, for Belay itself. */
-    public static ObservedCluster by(ClusterReader reader) {
-        return by(reader, Caller.ROOT);
+    public static ObservedCluster observe(ClusterReader reader) {
+        return observe(reader, Caller.ROOT);
     }
 
     /**
      * @param caller who may ask for some VMs only, and then sees no others
      */
-    static ObservedCluster by(ClusterReader reader, Caller caller) {
-        var view = seen(reader.view(), caller);
+    static ObservedCluster observe(ClusterReader reader, Caller caller) {
+        var view = filterFor(reader.view(), caller);
         var nodes = reader.nodes();
         return new ObservedCluster(
                 view,
                 reader.vms().stream()
-                        .filter(vm -> caller.mayAskFor(vm.vm().spec().name()))
+                        .filter(vm -> caller.canAccess(vm.vm().spec().name()))
                         .toList(),
                 nodes.stream()
                         .sorted(Comparator.comparing(node -> node.name().value()))
                         .map(node ->
-                                node(
+                                observeNode(
                                         node,
-                                        view.disarming(),
+                                        view.disarmPeriod(),
                                         // What came of a drill may name any VM.
-                                        caller.may().isForAllVms()
+                                        caller.permissions().isForAllVms()
                                                 ? reader.state(Singletons.DRILLS)
-                                                : DrillPlan.NEW))
+                                                : DrillPlan.EMPTY))
                         .toList(),
                 reader.isCurrent(),
-                reader.state(Singletons.BACKUPS).all().stream()
+                reader.state(Singletons.BACKUPS).plans().stream()
                         .filter(plan ->
-                                caller.mayAskFor(plan.vm()) && plan.needsSomebody(Instant.now()))
+                                caller.canAccess(plan.vm()) && plan.needsAttention(Instant.now()))
                         .toList(),
-                caller.may().isForAllVms() ? notices(reader, nodes) : List.of());
+                caller.permissions().isForAllVms() ? notices(reader, nodes) : List.of());
     }
 
     private static List<Concern> notices(ClusterReader reader, List<NodeInfo> nodes) {
         // An old and a new leader may report the same failing heartbeat.
-        var byId = new TreeMap<String, Concern>();
+        var concernsById = new TreeMap<String, Concern>();
         Stream.concat(
                         reader.notices().stream(),
                         nodes.stream()
                                 .flatMap(node -> reader.report(node.name()).stream())
                                 .flatMap(report -> report.problems().stream()))
-                .forEach(concern -> byId.putIfAbsent(concern.id(), concern));
+                .forEach(concern -> concernsById.putIfAbsent(concern.id(), concern));
 
-        return List.copyOf(byId.values());
+        return List.copyOf(concernsById.values());
     }
 
-    private static ClusterView seen(ClusterView view, Caller caller) {
-        if (caller.may().isForAllVms()) {
+    private static ClusterView filterFor(ClusterView view, Caller caller) {
+        if (caller.permissions().isForAllVms()) {
             return view;
         }
         var shortages = new HashMap<>(view.shortages());
-        shortages.keySet().removeIf(vm -> !caller.mayAskFor(vm));
+        shortages.keySet().removeIf(vm -> !caller.canAccess(vm));
         return view.with(shortages);
     }
 
-    private static ObservedNode node(
-            NodeInfo node, Optional<Disarming> disarming, DrillPlan drills) {
+    private static ObservedNode observeNode(
+            NodeInfo node, Optional<DisarmPeriod> disarmPeriod, DrillPlan drills) {
         return new ObservedNode(
                 node.name(),
                 node.role().equals("server"),
-                Standing.valueOf(node.state().toUpperCase(Locale.ROOT).replace('-', '_')),
+                Status.valueOf(node.state().toUpperCase(Locale.ROOT).replace('-', '_')),
                 node.server().orElse(new ServerState.Unknown()),
-                NodeView.standing(node, disarming),
+                NodeView.describeState(node, disarmPeriod),
                 node.cutOffFrom(),
                 node.clockAhead(),
                 node.openToAll().orElse(false),
-                node.fenceAgentTrouble(),
-                drills.monthly()
-                        .flatMap(_ -> drills.of(node.name()))
-                        .filter(DrillPlan.Held::needsSomebody));
+                node.fenceAgentError(),
+                drills.schedule()
+                        .flatMap(_ -> drills.lastDrillOf(node.name()))
+                        .filter(DrillPlan.LastDrill::needsAttention));
     }
 }

@@ -24,17 +24,17 @@ import org.slf4j.LoggerFactory;
  * writer: a wake-up only says that reading is worth while, so none can be lost.
  */
 final class EventFollower {
-    private static final Logger log = LoggerFactory.getLogger(EventFollower.class);
-    private static final int BATCH = 100;
+    private static final Logger LOG = LoggerFactory.getLogger(EventFollower.class);
+    private static final int BATCH_SIZE = 100;
 
     /** A comment: no client takes it for a message. */
     private static final ByteString HEARTBEAT = ByteString.fromString(":\n\n");
 
     /** The journal is read again after this long, even without a wake-up. */
-    private static final Duration LONGEST_SLEEP = Duration.ofSeconds(5);
+    private static final Duration MAX_POLL_INTERVAL = Duration.ofSeconds(5);
 
     private final JournalFeed feed;
-    private final AtomicReference<CompletableFuture<Boolean>> wakeUp =
+    private final AtomicReference<CompletableFuture<Boolean>> currentAppendSignal =
             new AtomicReference<>(new CompletableFuture<>());
 
     private EventFollower(JournalFeed feed) {
@@ -46,22 +46,22 @@ final class EventFollower {
      * comments, and a heartbeat is one.
      */
     static Source<ByteString, NotUsed> source(
-            JournalFeed feed, long from, Predicate<Entry> which, Duration heartbeat) {
-        return Source.lazySource(() -> live(feed, from, which))
+            JournalFeed feed, long from, Predicate<Entry> filter, Duration heartbeatInterval) {
+        return Source.lazySource(() -> follow(feed, from, filter))
                 .mapMaterializedValue(_ -> NotUsed.getInstance())
-                .keepAlive(heartbeat, () -> HEARTBEAT);
+                .keepAlive(heartbeatInterval, () -> HEARTBEAT);
     }
 
-    private static Source<ByteString, NotUsed> live(
-            JournalFeed feed, long from, Predicate<Entry> which) {
+    private static Source<ByteString, NotUsed> follow(
+            JournalFeed feed, long from, Predicate<Entry> filter) {
         var follower = new EventFollower(feed);
-        var stop = feed.onAppend(() -> follower.wakeUp.get().complete(true));
-        return Source.unfoldAsync(from, follower::next)
+        var unsubscribe = feed.onAppend(() -> follower.currentAppendSignal.get().complete(true));
+        return Source.unfoldAsync(from, follower::nextBatch)
                 .mapConcat(entries -> entries)
-                .filter(which::test)
-                .map(entry -> sse(entry))
-                .watchTermination((materialized, end) -> {
-                    end.whenComplete((_, _) -> stop.run());
+                .filter(filter::test)
+                .map(entry -> toServerSentEvent(entry))
+                .watchTermination((materialized, termination) -> {
+                    termination.whenComplete((_, _) -> unsubscribe.run());
                     return materialized;
                 });
     }
@@ -70,32 +70,32 @@ final class EventFollower {
      * The entries from {@code from} on. Empty after a sleep: each step ends, so that a quiet stream
      * holds no growing chain of futures.
      */
-    private CompletionStage<Optional<Pair<Long, List<Entry>>>> next(long from) {
+    private CompletionStage<Optional<Pair<Long, List<Entry>>>> nextBatch(long from) {
         // Armed before the read: what is appended after the read wakes us up.
-        var armed = new CompletableFuture<Boolean>();
-        wakeUp.set(armed);
-        return feed.read(from, BATCH)
+        var appendSignal = new CompletableFuture<Boolean>();
+        currentAppendSignal.set(appendSignal);
+        return feed.read(from, BATCH_SIZE)
                 .thenCompose(entries ->
                         entries.isEmpty()
-                                ? armed.completeOnTimeout(
+                                ? appendSignal.completeOnTimeout(
                                                 false,
-                                                LONGEST_SLEEP.toMillis(),
+                                                MAX_POLL_INTERVAL.toMillis(),
                                                 TimeUnit.MILLISECONDS)
                                         .thenApply(_ -> entries)
                                 : CompletableFuture.completedFuture(entries))
-                .handle((entries, thrown) -> {
-                    if (thrown != null) {
+                .handle((entries, failure) -> {
+                    if (failure != null) {
                         // Ends the stream; the client comes back with the last id it has.
-                        log.warn("cluster log read failed at offset {}", from, thrown);
+                        LOG.warn("cluster log read failed at offset {}", from, failure);
                         return Optional.empty();
                     }
-                    var next = entries.isEmpty() ? from : entries.getLast().offset() + 1;
-                    return Optional.of(Pair.create(next, entries));
+                    var nextOffset = entries.isEmpty() ? from : entries.getLast().offset() + 1;
+                    return Optional.of(Pair.create(nextOffset, entries));
                 });
     }
 
-    private static ByteString sse(Entry entry) {
+    private static ByteString toServerSentEvent(Entry entry) {
         return ByteString.fromString(
-                "data:%s\nid:%d\n\n".formatted(Json.text(EventView.of(entry)), entry.offset()));
+                "data:%s\nid:%d\n\n".formatted(Json.serialize(EventView.of(entry)), entry.offset()));
     }
 }

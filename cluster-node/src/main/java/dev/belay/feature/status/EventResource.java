@@ -3,12 +3,12 @@ package dev.belay.feature.status;
 import dev.belay.http.Handlers;
 import dev.belay.cluster.JournalFeed;
 import dev.belay.cluster.JournalFeed.Entry;
-import dev.belay.decision.access.Asked;
-import dev.belay.http.Admitted;
-import dev.belay.http.Answers;
+import dev.belay.decision.access.RequestAudited;
+import dev.belay.http.Reauthentication;
+import dev.belay.http.Responses;
 import dev.belay.http.Caller;
-import dev.belay.http.Limits;
-import dev.belay.http.Query;
+import dev.belay.http.ApiLimits;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import java.util.List;
@@ -30,18 +30,18 @@ import org.apache.pekko.util.ByteString;
 
 /** {@code /events}: the journal's global order, in pages and as a stream. */
 final class EventResource extends AllDirectives implements Resource {
-    private static final int MOST = 1000;
-    private static final int USUAL = 100;
-    private static final ContentType TYPE = MediaTypes.TEXT_EVENT_STREAM.toContentType();
+    private static final int MAX_PAGE_SIZE = 1000;
+    private static final int DEFAULT_PAGE_SIZE = 100;
+    private static final ContentType CONTENT_TYPE = MediaTypes.TEXT_EVENT_STREAM.toContentType();
 
     private static final Marshaller<Source<ByteString, NotUsed>, RequestEntity> EVENT_STREAM =
             Marshaller.withFixedContentType(
-                    TYPE, events -> HttpEntities.createChunked(TYPE, events));
+                    CONTENT_TYPE, events -> HttpEntities.createChunked(CONTENT_TYPE, events));
 
     private final JournalFeed feed;
-    private final Limits limits;
+    private final ApiLimits limits;
 
-    EventResource(JournalFeed feed, Limits limits) {
+    EventResource(JournalFeed feed, ApiLimits limits) {
         this.feed = feed;
         this.limits = limits;
     }
@@ -53,38 +53,38 @@ final class EventResource extends AllDirectives implements Resource {
 
     @Override
     public void register(RouteTable routes) {
-        routes.on("listEvents", this::page);
+        routes.on("listEvents", this::listEvents);
         routes.onStream("streamEvents", this::stream);
     }
 
-    private HttpResponse page(HttpRequest request) {
-        var query = Query.of(request, "from", "max", "name", "by", "latest");
-        var about = about(query, Caller.of(request));
-        var max = (int) query.number("max", 1, MOST).orElse(USUAL);
+    private HttpResponse listEvents(HttpRequest request) {
+        var query = QueryParameters.of(request, "from", "max", "name", "by", "latest");
+        var filter = entryFilter(query, Caller.of(request));
+        var pageSize = (int) query.number("max", 1, MAX_PAGE_SIZE).orElse(DEFAULT_PAGE_SIZE);
         var from =
                 query.number("from", 1, Long.MAX_VALUE - 1)
                         .orElse(
                                 query.flag("latest", false)
-                                        ? Math.max(1, feed.newestOffset() - max + 1)
+                                        ? Math.max(1, feed.newestOffset() - pageSize + 1)
                                         : 1);
-        var entries = Handlers.await(feed.read(from, max), limits.patience());
-        var next = entries.isEmpty() ? from : entries.getLast().offset() + 1;
-        return Answers.json(
-                200, new Page(entries.stream().filter(about).map(EventView::of).toList(), next));
+        var entries = Handlers.await(feed.read(from, pageSize), limits.requestTimeout());
+        var nextOffset = entries.isEmpty() ? from : entries.getLast().offset() + 1;
+        return Responses.json(
+                200, new Page(entries.stream().filter(filter).map(EventView::of).toList(), nextOffset));
     }
 
     private Route stream(HttpRequest request) {
-        var query = Query.of(request, "from", "name", "by");
+        var query = QueryParameters.of(request, "from", "name", "by");
         // A browser that reconnects repeats the query and adds the header: the header is newer.
         var from =
-                lastEventId(request)
+                offsetAfterLastEventId(request)
                         .orElseGet(() ->
                                 query.number("from", 1, Long.MAX_VALUE - 1)
                                         .orElseGet(() -> feed.newestOffset() + 1));
         return completeOK(
                 EventFollower.source(
-                                feed, from, about(query, Caller.of(request)), limits.heartbeat())
-                        .via(Admitted.whileIn(request)),
+                                feed, from, entryFilter(query, Caller.of(request)), limits.heartbeatInterval())
+                        .via(Reauthentication.whileAuthenticated(request)),
                 EVENT_STREAM);
     }
 
@@ -93,30 +93,30 @@ final class EventResource extends AllDirectives implements Resource {
      * it names, or all if it names none. Whoever may ask for some VMs only sees what happened to
      * these.
      */
-    private static Predicate<Entry> about(Query query, Caller caller) {
-        var named =
+    private static Predicate<Entry> entryFilter(QueryParameters query, Caller caller) {
+        var nameFilter =
                 query.text("name")
-                        .<Predicate<Entry>>map(name -> entry -> EventView.name(entry).equals(name))
+                        .<Predicate<Entry>>map(name -> entry -> EventView.entityName(entry).equals(name))
                         .orElse(_ -> true);
-        var chosen =
+        var queryFilter =
                 query.text("by")
-                        .map(who ->
-                                named.and(entry ->
-                                        entry.event() instanceof Asked asked
-                                                && asked.who().equals(who)))
-                        .orElse(named);
-        return caller.may().isForAllVms()
-                ? chosen
-                : chosen.and(entry ->
-                        EventView.isOfVm(entry) && caller.may().isFor(EventView.name(entry)));
+                        .map(principal ->
+                                nameFilter.and(entry ->
+                                        entry.event() instanceof RequestAudited audit
+                                                && audit.principal().equals(principal)))
+                        .orElse(nameFilter);
+        return caller.permissions().isForAllVms()
+                ? queryFilter
+                : queryFilter.and(entry ->
+                        EventView.isVmEvent(entry) && caller.permissions().appliesTo(EventView.entityName(entry)));
     }
 
-    private static OptionalLong lastEventId(HttpRequest request) {
+    private static OptionalLong offsetAfterLastEventId(HttpRequest request) {
         return request.getHeader("Last-Event-ID")
                 .map(HttpHeader::value)
                 .map(id ->
                         OptionalLong.of(
-                                Query.number("Last-Event-ID", id, 0, Long.MAX_VALUE - 2) + 1))
+                                QueryParameters.number("Last-Event-ID", id, 0, Long.MAX_VALUE - 2) + 1))
                 .orElse(OptionalLong.empty());
     }
 }

@@ -28,39 +28,39 @@ public record EventView(
 
     static EventView of(Entry entry) {
         var id = entry.persistenceId();
-        int bar = id.indexOf('|');
+        int separator = id.indexOf('|');
         return new EventView(
                 entry.offset(),
                 id,
-                bar < 0 ? "" : id.substring(0, bar),
-                name(entry),
+                separator < 0 ? "" : id.substring(0, separator),
+                entityName(entry),
                 entry.sequenceNr(),
-                at(entry.event()),
-                body(entry.event()));
+                timestampOf(entry.event()),
+                toJson(entry.event()));
     }
 
-    static boolean isOfVm(Entry entry) {
+    static boolean isVmEvent(Entry entry) {
         return entry.persistenceId().startsWith("vm|");
     }
 
-    static String name(Entry entry) {
+    static String entityName(Entry entry) {
         var id = entry.persistenceId();
         return id.substring(id.indexOf('|') + 1);
     }
 
-    private static Optional<Instant> at(Object event) {
-        return event instanceof JournalEvent stored ? Optional.of(stored.at()) : Optional.empty();
+    private static Optional<Instant> timestampOf(Object event) {
+        return event instanceof JournalEvent journalEvent ? Optional.of(journalEvent.at()) : Optional.empty();
     }
 
-    private static ObjectNode body(Object event) {
-        var node = Json.MAPPER.createObjectNode();
-        node.put("type", WireNames.of(event.getClass()));
+    private static ObjectNode toJson(Object event) {
+        var json = Json.MAPPER.createObjectNode();
+        json.put("type", WireNames.of(event.getClass()));
         var fields = Json.MAPPER.<JsonNode>valueToTree(event);
         if (fields.isObject()) {
-            node.setAll((ObjectNode) fields);
+            json.setAll((ObjectNode) fields);
         } else {
-            node.set("value", fields);
+            json.set("value", fields);
         }
-        return node;
+        return json;
     }
 }

@@ -3,17 +3,17 @@ package dev.belay.feature.status;
 import dev.belay.http.Handlers;
 import dev.belay.admin.NodeInfo;
 import dev.belay.feature.vm.VmResource;
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.replica.LoadSample;
-import dev.belay.server.ServerDesk;
+import dev.belay.server.ServerQueryHandler;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -23,24 +23,24 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** The load history of VMs and servers, which each server keeps for what ran on it. */
 record LoadResource(ApiContext api) implements Resource {
-    private static final int SINCE = 3;
-    private static final Duration TIMEOUT = Duration.ofSeconds(1);
+    private static final int MIN_CLUSTER_VERSION = 3;
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(1);
 
     @Override
     public void register(RouteTable routes) {
-        routes.onNamed("showVmLoad", this::ofVm);
-        routes.onNamed("showServerLoad", this::ofServer);
+        routes.onNamed("showVmLoad", this::showVmLoad);
+        routes.onNamed("showServerLoad", this::showServerLoad);
     }
 
-    private HttpResponse ofVm(String name, HttpRequest request) {
-        boolean wholeDay = wholeDay(request);
-        var vm = VmResource.name(name);
+    private HttpResponse showVmLoad(String name, HttpRequest request) {
+        boolean wholeDay = isWholeDayRequested(request);
+        var vm = VmResource.parseName(name);
         VmResource.find(api, vm);
-        return samples(api.servers().reachable(), Optional.of(vm), wholeDay);
+        return respondWithSamples(api.servers().reachableServers(), Optional.of(vm), wholeDay);
     }
 
-    private HttpResponse ofServer(String name, HttpRequest request) {
-        boolean wholeDay = wholeDay(request);
+    private HttpResponse showServerLoad(String name, HttpRequest request) {
+        boolean wholeDay = isWholeDayRequested(request);
         var servers =
                 api.reader().nodes().stream()
                         .map(NodeInfo::name)
@@ -49,29 +49,29 @@ record LoadResource(ApiContext api) implements Resource {
         if (servers.isEmpty()) {
             throw new ProblemException(
                     Problem.Code.SERVER_NOT_FOUND,
-                    "There is no server named '%s'.".formatted(Query.shown(name)),
+                    "There is no server named '%s'.".formatted(QueryParameters.toDisplayText(name)),
                     "List nodes: belay server list, or GET /api/v1/servers.");
         }
-        return samples(servers, Optional.empty(), wholeDay);
+        return respondWithSamples(servers, Optional.empty(), wholeDay);
     }
 
-    private static boolean wholeDay(HttpRequest request) {
-        return Query.of(request, "day").flag("day", false);
+    private static boolean isWholeDayRequested(HttpRequest request) {
+        return QueryParameters.of(request, "day").flag("day", false);
     }
 
-    private HttpResponse samples(List<ServerName> servers, Optional<VmName> vm, boolean wholeDay) {
-        var answers =
+    private HttpResponse respondWithSamples(List<ServerName> servers, Optional<VmName> vm, boolean wholeDay) {
+        var replies =
                 Handlers.await(
                         api.servers()
-                                .<ServerDesk.LoadTold>askEach(
-                                        api.reader().version() < SINCE ? List.of() : servers,
-                                        replyTo -> new ServerDesk.AskLoad(vm, wholeDay, replyTo),
-                                        TIMEOUT));
+                                .<ServerQueryHandler.LoadResponse>askEach(
+                                        api.reader().version() < MIN_CLUSTER_VERSION ? List.of() : servers,
+                                        replyTo -> new ServerQueryHandler.GetLoad(vm, wholeDay, replyTo),
+                                        ASK_TIMEOUT));
         // In the five minutes of a migration, two servers have a sample.
-        var byTime = new TreeMap<Long, LoadSample>();
-        answers.values()
-                .forEach(answer ->
-                        answer.samples().forEach(sample -> byTime.put(sample.at(), sample)));
-        return Answers.json(200, List.copyOf(byTime.values()));
+        var samplesByTime = new TreeMap<Long, LoadSample>();
+        replies.values()
+                .forEach(reply ->
+                        reply.samples().forEach(sample -> samplesByTime.put(sample.at(), sample)));
+        return Responses.json(200, List.copyOf(samplesByTime.values()));
     }
 }

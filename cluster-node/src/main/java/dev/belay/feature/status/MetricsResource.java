@@ -1,24 +1,24 @@
 package dev.belay.feature.status;
 
-import dev.belay.cluster.DurationTally;
-import dev.belay.cluster.DurationTally.Counted;
+import dev.belay.cluster.DurationHistogram;
+import dev.belay.cluster.DurationHistogram.Snapshot;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.status.Condition;
+import dev.belay.decision.status.VmCondition;
 import dev.belay.decision.status.ObservedCluster;
-import dev.belay.decision.status.Status;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.status.HealthSummary;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.model.VmName;
 import dev.belay.replica.LoadSample;
-import dev.belay.replica.LockstepFigures;
+import dev.belay.replica.LockstepStatistics;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.model.snapshots.ClassicHistogramBuckets;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot;
@@ -55,7 +55,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
  * the whole cluster. The latter only while it follows the others, so that an old figure never
  * contradicts a new one.
  */
-public record MetricsResource(ApiContext api, Local local) implements Resource {
+public record MetricsResource(ApiContext api, LocalMetrics localMetrics) implements Resource {
     private static final double BYTES_PER_MIB = 1024.0 * 1024;
 
     /**
@@ -64,10 +64,10 @@ public record MetricsResource(ApiContext api, Local local) implements Resource {
      * @param lockstep of each VM whose primary runs here
      * @param leaseRenewals empty on a witness
      */
-    public record Local(
-            Supplier<List<LockstepFigures>> lockstep,
-            Supplier<Optional<DurationTally.Counted>> leaseRenewals,
-            Supplier<DurationTally.Counted> journalAppends,
+    public record LocalMetrics(
+            Supplier<List<LockstepStatistics>> lockstep,
+            Supplier<Optional<DurationHistogram.Snapshot>> leaseRenewals,
+            Supplier<DurationHistogram.Snapshot> journalAppends,
             Supplier<Map<Optional<VmName>, LoadSample>> load) {}
 
     @Override
@@ -76,40 +76,40 @@ public record MetricsResource(ApiContext api, Local local) implements Resource {
     }
 
     private HttpResponse show(HttpRequest request) {
-        Query.of(request);
+        QueryParameters.of(request);
         var caller = Caller.of(request);
-        var all =
+        var metrics =
                 new ArrayList<>(
-                        lockstep(
-                                local.lockstep().get().stream()
-                                        .filter(pair -> caller.mayAskFor(pair.vm()))
+                        lockstepMetrics(
+                                localMetrics.lockstep().get().stream()
+                                        .filter(stats -> caller.canAccess(stats.vm()))
                                         .toList()));
-        all.add(components());
-        all.addAll(load(caller));
-        local.leaseRenewals()
+        metrics.add(componentHealth());
+        metrics.addAll(loadMetrics(caller));
+        localMetrics.leaseRenewals()
                 .get()
                 .ifPresent(renewals ->
-                        all.add(
+                        metrics.add(
                                 histogram(
                                         "belay_lease_renewal_seconds",
                                         "Time taken to renew this server's lease.",
                                         renewals)));
-        all.add(
+        metrics.add(
                 histogram(
                         "belay_journal_append_seconds",
                         "Time taken to commit this node's writes to the cluster log.",
-                        local.journalAppends().get()));
-        var seen = ClusterObserver.by(api.reader(), caller);
-        if (seen.isCurrent()) {
-            var conditions = seen.conditions();
-            all.addAll(vms(seen, conditions));
-            all.addAll(servers(seen));
-            all.add(concerns(Status.of(seen, conditions)));
+                        localMetrics.journalAppends().get()));
+        var cluster = ClusterObserver.observe(api.reader(), caller);
+        if (cluster.isCurrent()) {
+            var conditions = cluster.conditions();
+            metrics.addAll(vmMetrics(cluster, conditions));
+            metrics.addAll(serverMetrics(cluster));
+            metrics.add(concernCounts(HealthSummary.of(cluster, conditions)));
         }
-        return Answers.text(text(all));
+        return Responses.text(format(metrics));
     }
 
-    private static String text(List<MetricSnapshot> metrics) {
+    private static String format(List<MetricSnapshot> metrics) {
         var out = new ByteArrayOutputStream();
         try {
             PrometheusTextFormatWriter.create().write(out, new MetricSnapshots(metrics));
@@ -124,7 +124,7 @@ public record MetricsResource(ApiContext api, Local local) implements Resource {
         return new GaugeSnapshot(new MetricMetadata(name, help), values.toList());
     }
 
-    private static MetricSnapshot histogram(String name, String help, Counted durations) {
+    private static MetricSnapshot histogram(String name, String help, Snapshot durations) {
         var bounds =
                 Stream.concat(
                                 durations.bounds().stream().map(MetricsResource::seconds),
@@ -145,120 +145,120 @@ public record MetricsResource(ApiContext api, Local local) implements Resource {
         return time.toNanos() / 1e9;
     }
 
-    private static GaugeDataPointSnapshot value(double value, String... labels) {
+    private static GaugeDataPointSnapshot dataPoint(double value, String... labels) {
         return new GaugeDataPointSnapshot(value, Labels.of(labels), null);
     }
 
-    private static <T> GaugeSnapshot ofEach(
+    private static <T> GaugeSnapshot gaugePerItem(
             String name,
             String help,
-            List<T> all,
+            List<T> items,
             String label,
-            Function<T, Object> of,
+            Function<T, Object> labelValue,
             ToDoubleFunction<T> value) {
         return gauge(
                 name,
                 help,
-                all.stream()
-                        .map(one ->
-                                value(value.applyAsDouble(one), label, of.apply(one).toString())));
+                items.stream()
+                        .map(item ->
+                                dataPoint(value.applyAsDouble(item), label, labelValue.apply(item).toString())));
     }
 
-    private List<MetricSnapshot> load(Caller caller) {
-        var latest = local.load().get();
-        var vms =
-                latest.entrySet().stream()
-                        .flatMap(one ->
-                                one
+    private List<MetricSnapshot> loadMetrics(Caller caller) {
+        var latestSamples = localMetrics.load().get();
+        var vmSamples =
+                latestSamples.entrySet().stream()
+                        .flatMap(item ->
+                                item
                                         .getKey()
-                                        .filter(caller::mayAskFor)
-                                        .map(vm -> Map.entry(vm.value(), one.getValue()))
+                                        .filter(caller::canAccess)
+                                        .map(vm -> Map.entry(vm.value(), item.getValue()))
                                         .stream())
                         .toList();
-        var server =
-                Stream.ofNullable(latest.get(Optional.<VmName>empty()))
+        var serverSamples =
+                Stream.ofNullable(latestSamples.get(Optional.<VmName>empty()))
                         .map(sample -> Map.entry(api.reader().readiness().node().value(), sample))
                         .toList();
-        var all = new ArrayList<MetricSnapshot>();
-        Map.of("vm", vms, "server", server)
+        var metrics = new ArrayList<MetricSnapshot>();
+        Map.of("vm", vmSamples, "server", serverSamples)
                 .forEach((label, samples) -> {
-                    all.add(
-                            load(
+                    metrics.add(
+                            loadGauge(
                                     label,
                                     samples,
                                     "cpu_ratio",
                                     "Share of all its CPUs that is busy.",
-                                    one -> one.cpuPercent() / 100));
-                    all.add(
-                            load(
+                                    item -> item.cpuPercent() / 100));
+                    metrics.add(
+                            loadGauge(
                                     label,
                                     samples,
                                     "memory_used_bytes",
                                     "Memory in use on a server, or resident for a VM.",
                                     LoadSample::memoryBytes));
-                    all.add(
-                            load(
+                    metrics.add(
+                            loadGauge(
                                     label,
                                     samples,
                                     "disk_read_bytes_per_second",
                                     "Rate of disk reads.",
                                     LoadSample::diskReadBytes));
-                    all.add(
-                            load(
+                    metrics.add(
+                            loadGauge(
                                     label,
                                     samples,
                                     "disk_write_bytes_per_second",
                                     "Rate of disk writes.",
                                     LoadSample::diskWriteBytes));
-                    all.add(
-                            load(
+                    metrics.add(
+                            loadGauge(
                                     label,
                                     samples,
                                     "network_in_bytes_per_second",
                                     "Rate of received traffic.",
                                     LoadSample::networkInBytes));
-                    all.add(
-                            load(
+                    metrics.add(
+                            loadGauge(
                                     label,
                                     samples,
                                     "network_out_bytes_per_second",
                                     "Rate of sent traffic.",
                                     LoadSample::networkOutBytes));
                 });
-        all.add(
-                load(
+        metrics.add(
+                loadGauge(
                         "server",
-                        server,
+                        serverSamples,
                         "disk_free_bytes",
                         "Free space in the disk directory.",
                         LoadSample::diskFreeBytes));
-        all.add(
-                load(
+        metrics.add(
+                loadGauge(
                         "server",
-                        server,
+                        serverSamples,
                         "disk_size_bytes",
                         "Capacity of the disk directory.",
                         LoadSample::diskTotalBytes));
-        return all;
+        return metrics;
     }
 
-    private static MetricSnapshot load(
+    private static MetricSnapshot loadGauge(
             String label,
             List<Map.Entry<String, LoadSample>> samples,
             String name,
             String help,
             ToDoubleFunction<LoadSample> value) {
-        return ofEach(
+        return gaugePerItem(
                 "belay_%s_%s".formatted(label, name),
                 help,
                 samples,
                 label,
                 Map.Entry::getKey,
-                one -> value.applyAsDouble(one.getValue()));
+                item -> value.applyAsDouble(item.getValue()));
     }
 
     /** How the parts of this server are. */
-    private MetricSnapshot components() {
+    private MetricSnapshot componentHealth() {
         var self = api.reader().readiness().node();
         return gauge(
                 "belay_component_health",
@@ -266,19 +266,19 @@ public record MetricsResource(ApiContext api, Local local) implements Resource {
                 api.reader().nodes().stream()
                         .filter(node -> node.name().equals(self))
                         .flatMap(node -> node.server().flatMap(ServerState::live).stream())
-                        .flatMap(live -> live.components().stream())
-                        .map(part ->
-                                value(
-                                        number(part.health()),
+                        .flatMap(liveServer -> liveServer.components().stream())
+                        .map(component ->
+                                dataPoint(
+                                        healthCode(component.health()),
                                         "server",
                                         self.value(),
                                         "kind",
-                                        part.kind().name().toLowerCase(Locale.ROOT),
+                                        component.kind().name().toLowerCase(Locale.ROOT),
                                         "name",
-                                        part.name())));
+                                        component.name())));
     }
 
-    private static int number(Health health) {
+    private static int healthCode(Health health) {
         return switch (health) {
             case HEALTHY -> 0;
             case UNKNOWN -> 1;
@@ -287,37 +287,37 @@ public record MetricsResource(ApiContext api, Local local) implements Resource {
         };
     }
 
-    private static List<MetricSnapshot> vms(
-            ObservedCluster seen, Map<VmName, Condition> conditions) {
-        var wanted = conditions.entrySet().stream().filter(vm -> vm.getValue().isWanted()).toList();
+    private static List<MetricSnapshot> vmMetrics(
+            ObservedCluster cluster, Map<VmName, VmCondition> conditions) {
+        var vmsThatShouldRun = conditions.entrySet().stream().filter(vm -> vm.getValue().isWanted()).toList();
         return List.of(
                 gauge(
                         "belay_vm_up",
                         "Whether a VM that should be running is up: 1 if up, 0 if down or unknown.",
-                        wanted.stream()
+                        vmsThatShouldRun.stream()
                                 .map(vm ->
-                                        value(
+                                        dataPoint(
                                                 vm.getValue().isUp() ? 1 : 0,
                                                 "vm",
                                                 vm.getKey().value()))),
                 gauge(
                         "belay_vm_protected",
                         "Whether a VM that should be running is protected against the next failure.",
-                        wanted.stream()
+                        vmsThatShouldRun.stream()
                                 .map(vm ->
-                                        value(
-                                                vm.getValue() == Condition.PROTECTED ? 1 : 0,
+                                        dataPoint(
+                                                vm.getValue() == VmCondition.PROTECTED ? 1 : 0,
                                                 "vm",
                                                 vm.getKey().value()))),
                 gauge(
                         "belay_vm_info",
                         "Placement and protection level of a VM.",
-                        seen.vms().stream().map(MetricsResource::info)),
+                        cluster.vms().stream().map(MetricsResource::vmInfo)),
                 new CounterSnapshot(
                         new MetricMetadata(
                                 "belay_vm_failovers",
                                 "Failovers since the VM was created, excluding planned migrations."),
-                        seen.vms().stream()
+                        cluster.vms().stream()
                                 .map(vm ->
                                         new CounterDataPointSnapshot(
                                                 vm.vm().failoverCount(),
@@ -328,15 +328,15 @@ public record MetricsResource(ApiContext api, Local local) implements Resource {
                 gauge(
                         "belay_vm_last_failover_seconds",
                         "Duration of the VM's last failover, from the first sign of failure until the VM was running again.",
-                        seen.vms().stream()
+                        cluster.vms().stream()
                                 .flatMap(vm ->
                                         vm.vm().reports().reversed().stream()
                                                 .filter(report -> !report.isPlanned())
-                                                .flatMap(report -> report.length().stream())
+                                                .flatMap(report -> report.duration().stream())
                                                 .limit(1)
-                                                .map(length ->
-                                                        value(
-                                                                length.toMillis() / 1000.0,
+                                                .map(duration ->
+                                                        dataPoint(
+                                                                duration.toMillis() / 1000.0,
                                                                 "vm",
                                                                 name(vm))))));
     }
@@ -345,38 +345,38 @@ public record MetricsResource(ApiContext api, Local local) implements Resource {
         return vm.vm().spec().name().value();
     }
 
-    private static GaugeDataPointSnapshot info(Present vm) {
-        return value(
+    private static GaugeDataPointSnapshot vmInfo(Present vm) {
+        return dataPoint(
                 1,
                 "vm",
                 name(vm),
                 "level",
                 vm.vm().spec().level().name().toLowerCase(Locale.ROOT),
                 "server",
-                Rights.right(vm).map(right -> right.server().value()).orElse(""),
+                RunRights.current(vm).map(runRight -> runRight.server().value()).orElse(""),
                 "second",
-                Rights.secondary(vm).map(right -> right.server().value()).orElse(""));
+                RunRights.secondary(vm).map(runRight -> runRight.server().value()).orElse(""));
     }
 
-    private static List<MetricSnapshot> servers(ObservedCluster seen) {
-        var servers = seen.view().servers();
-        var votes = seen.view().votes();
+    private static List<MetricSnapshot> serverMetrics(ObservedCluster cluster) {
+        var servers = cluster.view().servers();
+        var quorum = cluster.view().votes();
         return List.of(
-                ofEach(
+                gaugePerItem(
                         "belay_server_up",
                         "Whether a server is reachable and allowed to run VMs.",
                         servers,
                         "server",
                         ServerView::name,
-                        server -> server.answers() ? 1 : 0),
-                ofEach(
+                        server -> server.acceptsWork() ? 1 : 0),
+                gaugePerItem(
                         "belay_server_memory_bytes",
                         "Total memory for VMs on a server.",
                         servers,
                         "server",
                         ServerView::name,
                         server -> server.memoryMiB() * BYTES_PER_MIB),
-                ofEach(
+                gaugePerItem(
                         "belay_server_memory_free_bytes",
                         "Memory for VMs that is not yet reserved on a server.",
                         servers,
@@ -386,10 +386,10 @@ public record MetricsResource(ApiContext api, Local local) implements Resource {
                 gauge(
                         "belay_journal_votes_to_spare",
                         "Number of additional voting nodes that can fail without losing quorum, which would pause all VMs.",
-                        Stream.of(value(votes.toSpare()))));
+                        Stream.of(dataPoint(quorum.tolerableFailures()))));
     }
 
-    private static MetricSnapshot concerns(Status status) {
+    private static MetricSnapshot concernCounts(HealthSummary status) {
         return gauge(
                 "belay_concerns",
                 "Number of open problems, as shown by belay status. Action is required if urgency is now or soon.",
@@ -398,13 +398,13 @@ public record MetricsResource(ApiContext api, Local local) implements Resource {
                                 Collectors.groupingBy(
                                         concern ->
                                                 List.of(
-                                                        word(concern.kind()),
-                                                        word(concern.urgency())),
+                                                        enumLabel(concern.kind()),
+                                                        enumLabel(concern.urgency())),
                                         Collectors.counting()))
                         .entrySet()
                         .stream()
                         .map(entry ->
-                                value(
+                                dataPoint(
                                         entry.getValue(),
                                         "kind",
                                         entry.getKey().getFirst(),
@@ -412,77 +412,77 @@ public record MetricsResource(ApiContext api, Local local) implements Resource {
                                         entry.getKey().getLast())));
     }
 
-    private static String word(Enum<?> value) {
+    private static String enumLabel(Enum<?> value) {
         return value.name().toLowerCase(Locale.ROOT);
     }
 
-    private static List<MetricSnapshot> lockstep(List<LockstepFigures> pairs) {
+    private static List<MetricSnapshot> lockstepMetrics(List<LockstepStatistics> statistics) {
         return List.of(
-                counter(
-                        pairs,
+                lockstepCounter(
+                        statistics,
                         "checkpoints",
                         "Lockstep checkpoints completed.",
-                        pair -> Optional.of((double) pair.checkpoints())),
-                counter(
-                        pairs,
+                        stats -> Optional.of((double) stats.checkpoints())),
+                lockstepCounter(
+                        statistics,
                         "diverged_checkpoints",
                         "Checkpoints triggered early because the output of the primary and secondary diverged.",
-                        pair -> Optional.of((double) pair.diverged())),
-                counter(
-                        pairs,
+                        stats -> Optional.of((double) stats.divergedCheckpoints())),
+                lockstepCounter(
+                        statistics,
                         "paused_seconds",
                         "Total time the VM was paused for checkpoints.",
-                        pair -> Optional.of(pair.pausedMillis() / 1000.0)),
-                counter(
-                        pairs,
+                        stats -> Optional.of(stats.totalPausedMillis() / 1000.0)),
+                lockstepCounter(
+                        statistics,
                         "sent_bytes",
                         "Checkpoint data sent to the secondary.",
-                        pair -> pair.sentBytes().map(Long::doubleValue)),
-                figure(
-                        pairs,
+                        stats -> stats.sentBytes().map(Long::doubleValue)),
+                lockstepGauge(
+                        statistics,
                         "pause_seconds",
                         "Typical duration of recent checkpoint pauses.",
-                        pair -> pair.pauseMillis() / 1000.0),
-                figure(
-                        pairs,
+                        stats -> stats.typicalPauseMillis() / 1000.0),
+                lockstepGauge(
+                        statistics,
                         "longest_pause_seconds",
                         "Longest recent checkpoint pause.",
-                        pair -> pair.longestPauseMillis() / 1000.0),
-                figure(
-                        pairs,
+                        stats -> stats.longestPauseMillis() / 1000.0),
+                lockstepGauge(
+                        statistics,
                         "checkpoint_delay_seconds",
                         "Interval between periodic checkpoints.",
-                        pair -> pair.delayMillis() / 1000.0),
-                figure(
-                        pairs,
+                        stats -> stats.delayMillis() / 1000.0),
+                lockstepGauge(
+                        statistics,
                         "latency_budget_seconds",
                         "Target upper limit for the checkpoint interval.",
-                        pair -> pair.budgetMillis() / 1000.0));
+                        stats -> stats.budgetMillis() / 1000.0));
     }
 
-    private static MetricSnapshot figure(
-            List<LockstepFigures> pairs,
+    private static MetricSnapshot lockstepGauge(
+            List<LockstepStatistics> statistics,
             String name,
             String help,
-            ToDoubleFunction<LockstepFigures> value) {
-        return ofEach("belay_lockstep_" + name, help, pairs, "vm", LockstepFigures::vm, value);
+            ToDoubleFunction<LockstepStatistics> value) {
+        return gaugePerItem("belay_lockstep_" + name, help, statistics, "vm", LockstepStatistics::vm, value);
     }
 
     /** The writer adds {@code _total} to the name. */
-    private static MetricSnapshot counter(
-            List<LockstepFigures> pairs,
+    private static MetricSnapshot lockstepCounter(
+            List<LockstepStatistics> statistics,
             String name,
             String help,
-            Function<LockstepFigures, Optional<Double>> value) {
+            Function<LockstepStatistics, Optional<Double>> value) {
         return new CounterSnapshot(
                 new MetricMetadata("belay_lockstep_" + name, help),
-                pairs.stream()
-                        .flatMap(pair ->
-                                value.apply(pair).stream()
+                statistics.stream()
+                        .flatMap(stats ->
+                                value.apply(stats).stream()
                                         .map(number ->
                                                 new CounterDataPointSnapshot(
                                                         number,
-                                                        Labels.of("vm", pair.vm().value()),
+                                                        Labels.of("vm", stats.vm().value()),
                                                         null,
                                                         0)))
                         .toList());

@@ -4,23 +4,23 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.NodeReport;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.status.Condition;
+import dev.belay.decision.status.VmCondition;
 import dev.belay.decision.status.Forecast;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.ObservedNode;
-import dev.belay.decision.status.Status;
-import dev.belay.decision.status.WhatIf;
-import dev.belay.feature.status.OverviewView.NodeLine;
-import dev.belay.feature.status.OverviewView.VmLine;
-import dev.belay.http.Answers;
+import dev.belay.decision.status.HealthSummary;
+import dev.belay.decision.status.FailureForecaster;
+import dev.belay.feature.status.OverviewView.NodeSummary;
+import dev.belay.feature.status.OverviewView.VmSummary;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import dev.belay.model.VmName;
 import java.time.Instant;
 import java.util.Comparator;
@@ -33,19 +33,19 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 /** The cluster at one glance: how it is, what to do, and what would follow if a node died. */
 final class OverviewResource implements Resource {
     /** Forecasts for more servers than these take too long to be part of each overview. */
-    private static final int MOST_FORECASTS = 8;
+    private static final int MAX_FORECAST_SERVERS = 8;
 
     private final ClusterReader reader;
 
     /** However many pages are open, each change is summed up once. */
-    private volatile Optional<Drawn> last = Optional.empty();
+    private volatile Optional<CachedOverview> cache = Optional.empty();
 
     /**
-     * @param whole what Belay itself sees, as forecasts need all VMs
+     * @param fullCluster what Belay itself sees, as forecasts need all VMs
      */
-    private record Drawn(
-            ObservedCluster whole,
-            ObservedCluster seen,
+    private record CachedOverview(
+            ObservedCluster fullCluster,
+            ObservedCluster visibleCluster,
             List<String> urls,
             OverviewView overview) {}
 
@@ -56,103 +56,103 @@ final class OverviewResource implements Resource {
     @Override
     public void register(RouteTable routes) {
         routes.on("showOverview", this::show);
-        routes.on("listConcerns", this::concerns);
-        routes.onNamed("forecastLoss", this::whatIf);
+        routes.on("listConcerns", this::listConcerns);
+        routes.onNamed("forecastLoss", this::showForecast);
     }
 
     private HttpResponse show(HttpRequest request) {
-        Query.of(request);
+        QueryParameters.of(request);
         var caller = Caller.of(request);
-        var whole = ClusterObserver.by(reader);
-        var seen = caller.may().isForAllVms() ? whole : ClusterObserver.by(reader, caller);
+        var fullCluster = ClusterObserver.observe(reader);
+        var visibleCluster = caller.permissions().isForAllVms() ? fullCluster : ClusterObserver.observe(reader, caller);
         var urls = reader.nodes().stream().map(this::url).toList();
-        var drawn =
-                last.filter(before ->
-                                before.whole().equals(whole)
-                                        && before.seen().equals(seen)
-                                        && before.urls().equals(urls))
+        var cacheEntry =
+                cache.filter(cached ->
+                                cached.fullCluster().equals(fullCluster)
+                                        && cached.visibleCluster().equals(visibleCluster)
+                                        && cached.urls().equals(urls))
                         .orElseGet(() ->
-                                new Drawn(whole, seen, urls, draw(whole, seen, caller::mayAskFor)));
-        last = Optional.of(drawn);
-        return answer(seen, drawn.overview());
+                                new CachedOverview(fullCluster, visibleCluster, urls, buildOverview(fullCluster, visibleCluster, caller::canAccess)));
+        cache = Optional.of(cacheEntry);
+        return respond(visibleCluster, cacheEntry.overview());
     }
 
-    private HttpResponse concerns(HttpRequest request) {
-        Query.of(request);
-        var seen = ClusterObserver.by(reader, Caller.of(request));
-        return answer(seen, Status.of(seen));
+    private HttpResponse listConcerns(HttpRequest request) {
+        QueryParameters.of(request);
+        var cluster = ClusterObserver.observe(reader, Caller.of(request));
+        return respond(cluster, HealthSummary.of(cluster));
     }
 
-    private HttpResponse whatIf(String name, HttpRequest request) {
-        Query.of(request);
-        var seen = ClusterObserver.by(reader);
+    private HttpResponse showForecast(String name, HttpRequest request) {
+        QueryParameters.of(request);
+        var cluster = ClusterObserver.observe(reader);
         var node =
-                seen.nodes().stream()
-                        .filter(one -> one.name().value().equals(name))
+                cluster.nodes().stream()
+                        .filter(candidate -> candidate.name().value().equals(name))
                         .findFirst()
                         .orElseThrow(() ->
                                 new ProblemException(
                                         Code.SERVER_NOT_FOUND,
                                         "There is no server or witness named '%s' in the cluster."
-                                                .formatted(Fields.shown(name)),
+                                                .formatted(FieldReader.toDisplayText(name)),
                                         "List nodes: belay server list, or GET /api/v1/servers."));
-        return answer(seen, dies(node, seen).only(Caller.of(request)::mayAskFor));
+        return respond(cluster, forecastFailure(node, cluster).restrictedTo(Caller.of(request)::canAccess));
     }
 
-    private Forecast dies(ObservedNode node, ObservedCluster seen) {
-        return WhatIf.dies(node, seen, Instant.now());
+    private Forecast forecastFailure(ObservedNode node, ObservedCluster cluster) {
+        return FailureForecaster.forecast(node, cluster, Instant.now());
     }
 
-    private static HttpResponse answer(ObservedCluster seen, Object value) {
-        return Answers.json(200, value, Answers.current(seen.isCurrent()));
+    private static HttpResponse respond(ObservedCluster cluster, Object value) {
+        return Responses.json(200, value, Responses.currentHeader(cluster.isCurrent()));
     }
 
-    private OverviewView draw(
-            ObservedCluster whole, ObservedCluster seen, Predicate<VmName> theirs) {
-        var conditions = seen.conditions();
+    private OverviewView buildOverview(
+            ObservedCluster fullCluster, ObservedCluster visibleCluster, Predicate<VmName> canAccess) {
+        var conditions = visibleCluster.conditions();
         return new OverviewView(
                 reader.readiness().node(),
-                Status.of(seen, conditions),
-                lines(whole, theirs),
-                seen.vms().stream()
+                HealthSummary.of(visibleCluster, conditions),
+                nodeSummaries(fullCluster, canAccess),
+                visibleCluster.vms().stream()
                         .map(vm ->
-                                VmLine.of(
+                                VmSummary.of(
                                         vm,
                                         conditions.getOrDefault(
-                                                vm.vm().spec().name(), Condition.OFF)))
+                                                vm.vm().spec().name(), VmCondition.OFF)))
                         .toList(),
-                OverviewView.lately(seen.vms()));
+                OverviewView.recentFailovers(visibleCluster.vms()));
     }
 
-    private List<NodeLine> lines(ObservedCluster seen, Predicate<VmName> theirs) {
-        boolean few =
-                seen.nodes().stream().filter(ObservedNode::isServer).count() <= MOST_FORECASTS;
+    private List<NodeSummary> nodeSummaries(ObservedCluster cluster, Predicate<VmName> canAccess) {
+        boolean includeForecasts =
+                cluster.nodes().stream().filter(ObservedNode::isServer).count() <= MAX_FORECAST_SERVERS;
         return reader.nodes().stream()
                 .sorted(Comparator.comparing(node -> node.name().value()))
-                .map(node -> line(node, few ? forecast(node, seen, theirs) : Optional.empty()))
+                .map(node -> nodeSummary(node, includeForecasts ? forecastSummary(node, cluster, canAccess) : Optional.empty()))
                 .toList();
     }
 
-    private Optional<String> forecast(
-            NodeInfo node, ObservedCluster seen, Predicate<VmName> theirs) {
-        return seen.nodes().stream()
-                .filter(one -> one.name().equals(node.name()) && one.isServer())
-                .filter(_ -> node.reachable() && seen.isCurrent())
+    private Optional<String> forecastSummary(
+            NodeInfo node, ObservedCluster cluster, Predicate<VmName> canAccess) {
+        return cluster.nodes().stream()
+                .filter(candidate -> candidate.name().equals(node.name()) && candidate.isServer())
+                .filter(_ -> node.reachable() && cluster.isCurrent())
                 .findFirst()
-                .map(one -> dies(one, seen).only(theirs).inShort());
+                .map(candidate -> forecastFailure(candidate, cluster).restrictedTo(canAccess).shortSummary());
     }
 
-    private NodeLine line(NodeInfo node, Optional<String> ifItDies) {
-        var live = node.server().flatMap(ServerState::live).filter(_ -> node.reachable());
-        return new NodeLine(
+    private NodeSummary nodeSummary(NodeInfo node, Optional<String> failureForecast) {
+        var liveServer = node.server().flatMap(ServerState::live).filter(_ -> node.reachable());
+        return new NodeSummary(
                 node.name(),
                 node.role(),
                 node.state(),
                 url(node),
-                live.map(server -> server.server().memoryMiB()),
-                live.map(ServerState.Live::freeMiB),
+                liveServer.map(server -> server.server().memoryMiB()),
+                liveServer.map(ServerState.Live::freeMiB),
                 node.vms().size(),
-                ifItDies);
+                failureForecast);
     }
 
     private String url(NodeInfo node) {

@@ -1,13 +1,14 @@
 package dev.belay.feature.status;
 
+import dev.belay.model.WireName;
 import dev.belay.decision.Failover;
-import dev.belay.decision.status.Condition;
-import dev.belay.decision.status.Status;
-import dev.belay.decision.vm.state.Rights;
-import dev.belay.decision.vm.state.VmState.Copying;
+import dev.belay.decision.status.VmCondition;
+import dev.belay.decision.status.HealthSummary;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -22,22 +23,22 @@ import java.util.stream.Stream;
  * The whole cluster in one answer, and no more than a page shows at once.
  *
  * @param node the one that answers
- * @param lately the last failovers and planned moves of all VMs, the newest first
+ * @param recentFailovers the last failovers and planned moves of all VMs, the newest first
  */
 public record OverviewView(
         ServerName node,
-        Status status,
-        List<NodeLine> nodes,
-        List<VmLine> vms,
-        List<Passage> lately) {
-    private static final int MOST_PASSAGES = 8;
+        HealthSummary status,
+        List<NodeSummary> nodes,
+        List<VmSummary> vms,
+        @WireName("lately") List<FailoverSummary> recentFailovers) {
+    private static final int MAX_RECENT_FAILOVERS = 8;
 
     /**
      * @param vms how many run there
-     * @param ifItDies what would follow, in a few words; null for a witness, for one that is lost,
+     * @param failureForecast what would follow, in a few words; null for a witness, for one that is lost,
      *     and in a cluster of many servers: ask for each one then
      */
-    public record NodeLine(
+    public record NodeSummary(
             ServerName name,
             String role,
             String state,
@@ -45,35 +46,35 @@ public record OverviewView(
             Optional<Integer> memoryMiB,
             Optional<Integer> freeMiB,
             int vms,
-            Optional<String> ifItDies) {}
+            @WireName("ifItDies") Optional<String> failureForecast) {}
 
     /**
      * @param primary where it runs, or may run
      * @param percent how much of its copy the second server has; null: it is not getting one
      */
-    public record VmLine(
+    public record VmSummary(
             VmName name,
-            Level level,
-            Condition condition,
+            ProtectionLevel level,
+            VmCondition condition,
             Optional<ServerName> primary,
             Optional<ServerName> secondary,
             boolean lockstep,
             Optional<Integer> percent,
             List<String> tags) {
-        static VmLine of(Present state, Condition condition) {
+        static VmSummary of(Present state, VmCondition condition) {
             var spec = state.vm().spec();
-            return new VmLine(
+            return new VmSummary(
                     spec.name(),
                     spec.level(),
                     condition,
                     // Of one that is lost for certain only the copy is left.
-                    Rights.right(state)
+                    RunRights.current(state)
                             .filter(_ -> !(state instanceof FailingOver))
                             .map(RunRight::server),
-                    Rights.secondary(state).map(RunRight::server),
+                    RunRights.secondary(state).map(RunRight::server),
                     state instanceof dev.belay.decision.vm.state.VmState.Lockstep,
-                    state instanceof Copying copying
-                            ? Optional.of(copying.percent())
+                    state instanceof Syncing syncing
+                            ? Optional.of(syncing.percent())
                             : Optional.empty(),
                     spec.tags());
         }
@@ -84,7 +85,7 @@ public record OverviewView(
      *
      * @param totalMs null while it goes on
      */
-    public record Passage(
+    public record FailoverSummary(
             VmName vm,
             Instant startedAt,
             ServerName from,
@@ -92,25 +93,25 @@ public record OverviewView(
             Optional<Long> totalMs,
             boolean planned,
             String cause) {
-        private static Passage of(VmName vm, Failover failover) {
-            return new Passage(
+        private static FailoverSummary of(VmName vm, Failover failover) {
+            return new FailoverSummary(
                     vm,
-                    failover.firstSign(),
+                    failover.firstSymptomAt(),
                     failover.from(),
                     failover.to(),
-                    failover.length().map(Duration::toMillis),
+                    failover.duration().map(Duration::toMillis),
                     failover.isPlanned(),
                     failover.cause());
         }
     }
 
-    static List<Passage> lately(List<Present> vms) {
+    static List<FailoverSummary> recentFailovers(List<Present> vms) {
         return vms.stream()
                 .flatMap(state ->
                         Stream.concat(state.vm().reports().stream(), state.vm().failover().stream())
-                                .map(failover -> Passage.of(state.vm().spec().name(), failover)))
-                .sorted(Comparator.comparing(Passage::startedAt).reversed())
-                .limit(MOST_PASSAGES)
+                                .map(failover -> FailoverSummary.of(state.vm().spec().name(), failover)))
+                .sorted(Comparator.comparing(FailoverSummary::startedAt).reversed())
+                .limit(MAX_RECENT_FAILOVERS)
                 .toList();
     }
 }

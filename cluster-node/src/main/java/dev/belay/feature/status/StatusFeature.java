@@ -1,14 +1,14 @@
 package dev.belay.feature.status;
 
 import dev.belay.cluster.JournalFeed;
-import dev.belay.cluster.LeaseKeeper;
+import dev.belay.cluster.LeaseRenewer;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
 import dev.belay.os.PeriodicTask;
 import dev.belay.replica.LoadHistory;
-import dev.belay.replica.ServerLook;
+import dev.belay.replica.ServerInspector;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -18,33 +18,33 @@ public final class StatusFeature {
     private StatusFeature() {}
 
     /**
-     * @param lease empty on a witness
+     * @param leaseRenewer empty on a witness
      */
-    public static Feature of(NodeContext node, JournalFeed feed, Optional<LeaseKeeper> lease) {
-        var local =
-                new MetricsResource.Local(
-                        () -> node.hypervisor().map(ServerLook::lockstep).orElse(List.of()),
-                        () -> lease.map(LeaseKeeper::renewals),
-                        node.journal()::appends,
+    public static Feature of(NodeContext node, JournalFeed feed, Optional<LeaseRenewer> leaseRenewer) {
+        var localMetrics =
+                new MetricsResource.LocalMetrics(
+                        () -> node.hypervisor().map(ServerInspector::lockstepStatistics).orElse(List.of()),
+                        () -> leaseRenewer.map(LeaseRenewer::renewalLatency),
+                        node.journal()::appendLatency,
                         () ->
                                 node.hypervisor()
-                                        .map(server -> server.load().latest())
+                                        .map(server -> server.loadHistory().latest())
                                         .orElse(Map.of()));
         return new Feature(
-                api -> resources(api, feed, local),
+                api -> resources(api, feed, localMetrics),
                 node.hypervisor().stream()
                         .map(server ->
                                 new PeriodicTask(
                                         "load",
                                         "measure the load",
-                                        LoadHistory.INTERVAL,
-                                        () -> LoadHistory.INTERVAL,
+                                        LoadHistory.SAMPLE_INTERVAL,
+                                        () -> LoadHistory.SAMPLE_INTERVAL,
                                         server::sampleLoad))
                         .toList());
     }
 
     public static List<Resource> resources(
-            ApiContext api, JournalFeed feed, MetricsResource.Local local) {
+            ApiContext api, JournalFeed feed, MetricsResource.LocalMetrics localMetrics) {
         return List.of(
                 new OverviewResource(api),
                 new ChangesResource(api),
@@ -52,6 +52,6 @@ public final class StatusFeature {
                 new HealthResource(api),
                 new LoadResource(api),
                 new TaskResource(api),
-                new MetricsResource(api, local));
+                new MetricsResource(api, localMetrics));
     }
 }

@@ -1,14 +1,14 @@
 package dev.belay.feature.status;
 
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.http.Tasks;
+import dev.belay.http.TaskRegistry;
 import java.util.List;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -22,31 +22,31 @@ record TaskResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse list(HttpRequest request) {
-        Query.of(request);
-        return api.show(visible(Caller.of(request)));
+        QueryParameters.of(request);
+        return api.respondWith(visibleTasks(Caller.of(request)));
     }
 
     private HttpResponse cancel(String id, HttpRequest request) {
-        Query.of(request);
+        QueryParameters.of(request);
         var task =
-                visible(Caller.of(request)).stream()
-                        .filter(one ->
-                                String.valueOf(one.id()).equals(id)
-                                        && one.state() == Tasks.State.RUNNING)
+                visibleTasks(Caller.of(request)).stream()
+                        .filter(candidate ->
+                                String.valueOf(candidate.id()).equals(id)
+                                        && candidate.state() == TaskRegistry.State.RUNNING)
                         .findFirst()
                         .orElseThrow(() ->
                                 new ProblemException(
                                         Problem.Code.CONFLICT,
                                         "Task '%s' is not running on this node."
-                                                .formatted(Query.shown(id)),
+                                                .formatted(QueryParameters.toDisplayText(id)),
                                         "List tasks: belay tasks, or GET /api/v1/tasks."));
         api.tasks().cancel(task.id());
-        return Answers.json(202, task);
+        return Responses.json(202, task);
     }
 
-    private List<Tasks.Task> visible(Caller caller) {
-        return api.tasks().all().stream()
-                .filter(task -> task.vm().map(caller::mayAskFor).orElse(caller.may().isForAllVms()))
+    private List<TaskRegistry.Task> visibleTasks(Caller caller) {
+        return api.tasks().list().stream()
+                .filter(task -> task.vm().map(caller::canAccess).orElse(caller.permissions().isForAllVms()))
                 .toList();
     }
 }

@@ -12,7 +12,7 @@ import org.slf4j.LoggerFactory;
 /** Deletes versions of Belay that this machine does not need any more. */
 final class OldVersionCleanup {
     private static final Logger LOG = LoggerFactory.getLogger(OldVersionCleanup.class);
-    private static final Duration PAUSE = Duration.ofMinutes(10);
+    private static final Duration CLEANUP_INTERVAL = Duration.ofMinutes(10);
 
     private OldVersionCleanup() {}
 
@@ -20,21 +20,21 @@ final class OldVersionCleanup {
      * Looks again and again, as VMs run from the version that started them until they are stopped.
      *
      * @param clusterVersion a version that does not speak it is nothing to go back to
-     * @param qemus those of this server, or of a node without VMs
+     * @param qemuBuilds those of this server, or of a node without VMs
      */
     static PeriodicTask task(
-            InstalledVersions installed, IntSupplier clusterVersion, QemuBuilds qemus) {
+            InstalledVersions installedVersions, IntSupplier clusterVersion, QemuBuilds qemuBuilds) {
         return new PeriodicTask(
                 "old-versions",
                 "delete old Belay versions",
-                PAUSE,
-                () -> PAUSE,
-                () -> delete(installed, clusterVersion.getAsInt(), qemus));
+                CLEANUP_INTERVAL,
+                () -> CLEANUP_INTERVAL,
+                () -> deleteUnused(installedVersions, clusterVersion.getAsInt(), qemuBuilds));
     }
 
-    private static void delete(InstalledVersions installed, int clusterVersion, QemuBuilds qemus) {
+    private static void deleteUnused(InstalledVersions installedVersions, int clusterVersion, QemuBuilds qemuBuilds) {
         try {
-            var deleted = installed.clear(clusterVersion, qemus::isNeeded);
+            var deleted = installedVersions.deleteUnused(clusterVersion, qemuBuilds::isNeeded);
             if (!deleted.isEmpty()) {
                 LOG.info("deleted unused Belay versions: {}", deleted);
             }

@@ -7,7 +7,7 @@ import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
 import dev.belay.installed.InstalledVersions;
 import dev.belay.os.PeriodicTask;
-import dev.belay.replica.ServerLook;
+import dev.belay.replica.ServerInspector;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -19,30 +19,30 @@ public final class UpgradeFeature {
     private UpgradeFeature() {}
 
     /**
-     * @param remember notes in the data directory that builds without this version are too old
+     * @param recordMinVersion notes in the data directory that builds without this version are too old
      */
-    public static Feature of(NodeContext node, IntConsumer remember) {
+    public static Feature of(NodeContext node, IntConsumer recordMinVersion) {
         var upgrader =
                 new VersionUpgrader(
                         node.versions(),
                         node.journal(),
                         node.settings().duration("cluster.version-after"),
                         () -> !node.model().vms().isEmpty(),
-                        node.settings().lifelines().node(),
-                        remember);
+                        node.settings().livenessPorts().node(),
+                        recordMinVersion);
         var tasks = new ArrayList<PeriodicTask>();
-        tasks.add(new PeriodicTask("versions", "check node versions", upgrader::look));
-        var qemus = node.hypervisor().map(ServerLook::qemuBuilds).orElse(QemuBuilds.NONE);
-        InstalledVersions.here()
+        tasks.add(new PeriodicTask("versions", "check node versions", upgrader::poll));
+        var qemuBuilds = node.hypervisor().map(ServerInspector::qemuBuilds).orElse(QemuBuilds.NONE);
+        InstalledVersions.detect()
                 .ifPresent(installed ->
                         tasks.add(
-                                OldVersionCleanup.task(installed, node.journal()::version, qemus)));
+                                OldVersionCleanup.task(installed, node.journal()::version, qemuBuilds)));
         return new Feature(
                 api -> resources(api, upgrader, node.model().backupHistory()::clusterId), tasks);
     }
 
     public static List<Resource> resources(
-            ApiContext api, Upgrade upgrade, Supplier<Optional<String>> clusterId) {
-        return List.of(new VersionResource(api, upgrade, clusterId));
+            ApiContext api, UpgradeService upgradeService, Supplier<Optional<String>> clusterId) {
+        return List.of(new VersionResource(api, upgradeService, clusterId));
     }
 }

@@ -1,9 +1,9 @@
 package dev.belay.feature.upgrade;
 
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
-import dev.belay.http.Carrier;
-import dev.belay.http.Query;
+import dev.belay.http.ReplyAwaiter;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import java.util.Optional;
@@ -12,33 +12,33 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /cluster/version}: which versions the cluster and its nodes have. */
-record VersionResource(ApiContext api, Upgrade upgrade, Supplier<Optional<String>> clusterId)
+record VersionResource(ApiContext api, UpgradeService upgradeService, Supplier<Optional<String>> clusterId)
         implements Resource {
 
     @Override
     public void register(RouteTable routes) {
         routes.on("showVersions", this::show);
-        routes.on("finishUpdate", this::finish);
+        routes.on("finishUpdate", this::finishUpgrade);
     }
 
     private HttpResponse show(HttpRequest request) {
-        Query.of(request);
-        return api.show(VersionView.of(upgrade.versions(), clusterId.get()));
+        QueryParameters.of(request);
+        return api.respondWith(VersionView.of(upgradeService.versions(), clusterId.get()));
     }
 
-    private HttpResponse finish(HttpRequest request) {
-        Query.of(request);
+    private HttpResponse finishUpgrade(HttpRequest request) {
+        QueryParameters.of(request);
         var versions =
-                api.carrier()
-                        .carry(
-                                new Carrier.Wish(
+                api.replyAwaiter()
+                        .await(
+                                new ReplyAwaiter.RequestInfo(
                                         "finish update",
                                         "/api/v1/cluster/version",
                                         "Retrying is safe: finishing an update twice has no further effect",
                                         true),
-                                upgrade.finish(),
-                                Carrier.conflict(
+                                upgradeService.finishUpgrade(),
+                                ReplyAwaiter.asConflict(
                                         "Update and start these nodes first. GET /api/v1/cluster/version lists each node's version."));
-        return Answers.json(200, VersionView.of(versions, clusterId.get()));
+        return Responses.json(200, VersionView.of(versions, clusterId.get()));
     }
 }

@@ -1,11 +1,11 @@
 package dev.belay.feature.upgrade;
 
 import dev.belay.http.Handlers;
-import dev.belay.cluster.Build;
+import dev.belay.cluster.BuildVersion;
 import dev.belay.cluster.ClusterVersion;
 import dev.belay.cluster.NodeVersions;
-import dev.belay.cluster.RememberedVersion;
-import dev.belay.cluster.VersionRise;
+import dev.belay.cluster.VersionAnnouncement;
+import dev.belay.cluster.VersionUpgradeTimer;
 import dev.belay.entity.Reply;
 import dev.belay.os.Failures;
 import dev.belay.persistence.raft.RaftJournal;
@@ -23,123 +23,123 @@ import org.slf4j.LoggerFactory;
  * Sees each second which builds the nodes run. While this node leads the journal, it gives the
  * cluster its next version when all have understood that for long enough.
  */
-final class VersionUpgrader implements Upgrade {
+final class VersionUpgrader implements UpgradeService {
     private static final Logger LOG = LoggerFactory.getLogger(VersionUpgrader.class);
 
     /** How long nodes must have been up where no VM makes anybody want to go back. */
-    private static final Duration WITHOUT_VMS = Duration.ofSeconds(2);
+    private static final Duration EMPTY_CLUSTER_DELAY = Duration.ofSeconds(2);
 
-    private final NodeVersions nodes;
+    private final NodeVersions nodeVersions;
 
     private final RaftJournal journal;
-    private final Duration patience;
+    private final Duration upgradeDelay;
     private final BooleanSupplier hasVms;
-    private final int lifelines;
-    private final IntConsumer remember;
+    private final int livenessPort;
+    private final IntConsumer recordMinVersion;
 
-    private volatile VersionRise rise = VersionRise.NEW;
-    private int noted = ClusterVersion.FIRST; // Of the looks' thread only.
+    private volatile VersionUpgradeTimer timer = VersionUpgradeTimer.NOT_STARTED;
+    private int recordedVersion = ClusterVersion.FIRST; // Of the looks' thread only.
 
     /**
-     * @param patience how long all nodes must have been up with the next version
+     * @param upgradeDelay how long all nodes must have been up with the next version
      * @param hasVms whether the cluster has VMs. One that is new has none
-     * @param lifelines the port of the other nodes' lifelines
-     * @param remember notes in this node's data folder that builds without this version are too old
+     * @param livenessPort the port of the other nodes' lifelines
+     * @param recordMinVersion notes in this node's data folder that builds without this version are too old
      */
     VersionUpgrader(
-            NodeVersions nodes,
+            NodeVersions nodeVersions,
             RaftJournal journal,
-            Duration patience,
+            Duration upgradeDelay,
             BooleanSupplier hasVms,
-            int lifelines,
-            IntConsumer remember) {
-        this.nodes = nodes;
+            int livenessPort,
+            IntConsumer recordMinVersion) {
+        this.nodeVersions = nodeVersions;
 
         this.journal = journal;
-        this.patience = patience;
+        this.upgradeDelay = upgradeDelay;
         this.hasVms = hasVms;
-        this.lifelines = lifelines;
-        this.remember = remember;
+        this.livenessPort = livenessPort;
+        this.recordMinVersion = recordMinVersion;
     }
 
-    void look() {
+    void poll() {
         int version = journal.version();
-        if (version != noted) {
-            remember.accept(version);
+        if (version != recordedVersion) {
+            recordMinVersion.accept(version);
             LOG.info("cluster version is {}", version);
-            noted = version;
+            recordedVersion = version;
         }
         if (version == ClusterVersion.NEWEST) {
-            rise = VersionRise.NEW;
+            timer = VersionUpgradeTimer.NOT_STARTED;
             return;
         }
-        var builds = nodes.builds();
-        rise = rise.look(version, nodes.names(), builds, now());
-        if (rise.isDue(now(), patienceNow()) && journal.isLeader()) {
-            int target = VersionRise.target(builds.values());
+        var builds = nodeVersions.builds();
+        timer = timer.update(version, nodeVersions.nodeNames(), builds, monotonicNow());
+        if (timer.isDue(monotonicNow(), effectiveDelay()) && journal.isLeader()) {
+            int target = VersionUpgradeTimer.targetVersion(builds.values());
             LOG.info("all nodes support cluster version {}; upgrading", target);
-            var _ = Handlers.start(() -> raise(target));
+            var _ = Handlers.start(() -> upgradeTo(target));
         }
     }
 
-    private Duration patienceNow() {
-        return hasVms.getAsBoolean() ? patience : WITHOUT_VMS;
+    private Duration effectiveDelay() {
+        return hasVms.getAsBoolean() ? upgradeDelay : EMPTY_CLUSTER_DELAY;
     }
 
     /** All nodes remember it first: one that goes back from here on would not start. */
-    private Reply<Versions> raise(int to) {
+    private Reply<UpgradeStatus> upgradeTo(int target) {
         try {
-            Handlers.await(Handlers.offload("remember-version", () -> rememberEverywhere(to)));
+            Handlers.await(Handlers.offload("remember-version", () -> recordOnAllNodes(target)));
             // The journal takes one step at a time.
-            for (int next = Math.min(to, journal.version() + 1); next <= to; next++) {
-                Handlers.await(journal.raise(next));
+            for (int next = Math.min(target, journal.version() + 1); next <= target; next++) {
+                Handlers.await(journal.upgradeVersion(next));
             }
             return new Reply.Done<>(versions());
         } catch (RuntimeException e) {
-            LOG.warn("upgrade to cluster version {} failed: {}", to, e.toString());
+            LOG.warn("upgrade to cluster version {} failed: {}", target, e.toString());
             return Reply.conflict(String.valueOf(Failures.unwrap(e).getMessage()));
         }
     }
 
-    private void rememberEverywhere(int version) {
-        remember.accept(version);
-        var others = RememberedVersion.notBy(nodes.directory(), lifelines, version);
-        if (!others.isEmpty()) {
+    private void recordOnAllNodes(int version) {
+        recordMinVersion.accept(version);
+        var unconfirmedNodes = VersionAnnouncement.announce(nodeVersions.directory(), livenessPort, version);
+        if (!unconfirmedNodes.isEmpty()) {
             throw new IllegalStateException(
                     "All nodes must record Belay %s as their minimum version, but %s did not confirm"
-                            .formatted(Build.own().release(), others));
+                            .formatted(BuildVersion.current().release(), unconfirmedNodes));
         }
     }
 
     @Override
-    public CompletionStage<Reply<Versions>> finish() {
+    public CompletionStage<Reply<UpgradeStatus>> finishUpgrade() {
         int version = journal.version();
         if (version == ClusterVersion.NEWEST) {
             return CompletableFuture.completedFuture(new Reply.Done<>(versions()));
         }
-        var builds = nodes.builds();
-        var lacking = VersionRise.lacking(version, nodes.names(), builds);
-        return lacking.isEmpty()
-                ? Handlers.start(() -> raise(VersionRise.target(builds.values())))
+        var builds = nodeVersions.builds();
+        var blockingNodes = VersionUpgradeTimer.blockingNodes(version, nodeVersions.nodeNames(), builds);
+        return blockingNodes.isEmpty()
+                ? Handlers.start(() -> upgradeTo(VersionUpgradeTimer.targetVersion(builds.values())))
                 : CompletableFuture.completedFuture(
-                        Reply.conflict(NodeVersions.behind(lacking, builds)));
+                        Reply.conflict(NodeVersions.describeBlockingNodes(blockingNodes, builds)));
     }
 
     @Override
-    public Versions versions() {
+    public UpgradeStatus versions() {
         int version = journal.version();
-        var builds = nodes.builds();
-        return new Versions(
+        var builds = nodeVersions.builds();
+        return new UpgradeStatus(
                 version,
                 version == ClusterVersion.NEWEST ? Optional.empty() : Optional.of(version + 1),
-                rise.since().map(from -> Instant.now().minus(now().minus(from))),
-                patienceNow(),
-                nodes.names().stream()
-                        .map(node -> new Versions.Node(node, Optional.ofNullable(builds.get(node))))
+                timer.supportedSince().map(since -> Instant.now().minus(monotonicNow().minus(since))),
+                effectiveDelay(),
+                nodeVersions.nodeNames().stream()
+                        .map(node -> new UpgradeStatus.Node(node, Optional.ofNullable(builds.get(node))))
                         .toList());
     }
 
-    private static Duration now() {
+    private static Duration monotonicNow() {
         return Duration.ofNanos(System.nanoTime());
     }
 }

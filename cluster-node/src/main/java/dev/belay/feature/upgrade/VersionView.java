@@ -1,44 +1,45 @@
 package dev.belay.feature.upgrade;
 
-import dev.belay.cluster.Build;
+import dev.belay.model.WireName;
+import dev.belay.cluster.BuildVersion;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
 /**
- * {@link Versions} as JSON.
+ * {@link UpgradeStatus} as JSON.
  *
  * @param next null: the cluster has the newest version that this node knows
- * @param since null: not all nodes are up with the next one
- * @param due when the cluster gets the next one by itself; null: that is not known yet
+ * @param supportedSince null: not all nodes are up with the next one
+ * @param upgradeAt when the cluster gets the next one by itself; null: that is not known yet
  */
 record VersionView(
         int version,
         Optional<Integer> next,
-        Optional<Instant> since,
-        Optional<Instant> due,
+        @WireName("since") Optional<Instant> supportedSince,
+        @WireName("due") Optional<Instant> upgradeAt,
         List<Node> nodes,
         Optional<String> clusterId) {
     /**
      * @param release null: the node is away, or its release does not tell
-     * @param speaks the cluster versions that it understands; none: it is away
+     * @param supportedVersions the cluster versions that it understands; none: it is away
      */
-    record Node(String name, Optional<String> release, List<Integer> speaks) {
-        static Node of(Versions.Node node) {
+    record Node(String name, Optional<String> release, @WireName("speaks") List<Integer> supportedVersions) {
+        static Node of(UpgradeStatus.Node node) {
             return new Node(
                     node.name().value(),
-                    node.build().map(Build::release).filter(release -> !release.isEmpty()),
-                    node.build().map(Build::speaks).orElse(List.of()));
+                    node.build().map(BuildVersion::release).filter(release -> !release.isEmpty()),
+                    node.build().map(BuildVersion::supportedVersions).orElse(List.of()));
         }
     }
 
-    static VersionView of(Versions versions, Optional<String> clusterId) {
+    static VersionView of(UpgradeStatus status, Optional<String> clusterId) {
         return new VersionView(
-                versions.version(),
-                versions.next(),
-                versions.since(),
-                versions.since().map(since -> since.plus(versions.patience())),
-                versions.nodes().stream().map(Node::of).toList(),
+                status.version(),
+                status.next(),
+                status.supportedSince(),
+                status.supportedSince().map(start -> start.plus(status.upgradeDelay())),
+                status.nodes().stream().map(Node::of).toList(),
                 clusterId);
     }
 }

@@ -10,41 +10,41 @@ import java.util.stream.Stream;
 public final class AddressConflicts {
     private AddressConflicts() {}
 
-    public static List<String> warnings(VmSpec spec, Stream<VmSpec> others, Caller caller) {
-        return others.filter(other -> !other.name().equals(spec.name()))
-                .flatMap(other ->
+    public static List<String> warnings(VmSpec spec, Stream<VmSpec> otherSpecs, Caller caller) {
+        return otherSpecs.filter(otherSpec -> !otherSpec.name().equals(spec.name()))
+                .flatMap(otherSpec ->
                         Stream.concat(
-                                sameAddress(spec, other, caller), sameUuid(spec, other, caller)))
+                                addressWarnings(spec, otherSpec, caller), uuidWarnings(spec, otherSpec, caller)))
                 .distinct()
                 .toList();
     }
 
-    private static Stream<String> sameAddress(VmSpec spec, VmSpec other, Caller caller) {
+    private static Stream<String> addressWarnings(VmSpec spec, VmSpec otherSpec, Caller caller) {
         return nics(spec)
-                .flatMap(own ->
-                        nics(other)
-                                .flatMap(nic -> shared(own, nic))
-                                .map(what ->
+                .flatMap(nic ->
+                        nics(otherSpec)
+                                .flatMap(otherNic -> describeSharedAddress(nic, otherNic))
+                                .map(conflict ->
                                         "Clients may reach the wrong VM: %s also uses %s. Assign a unique address."
-                                                .formatted(caller.shown(other.name()), what)));
+                                                .formatted(caller.describeVm(otherSpec.name()), conflict)));
     }
 
-    private static Stream<String> sameUuid(VmSpec spec, VmSpec other, Caller caller) {
+    private static Stream<String> uuidWarnings(VmSpec spec, VmSpec otherSpec, Caller caller) {
         return spec
                 .hardware()
                 .uuid()
-                .filter(_ -> spec.hardware().uuid().equals(other.hardware().uuid()))
+                .filter(_ -> spec.hardware().uuid().equals(otherSpec.hardware().uuid()))
                 .stream()
                 .map(_ ->
                         "The UUID is also used by %s, which confuses licensing and inventory tools. If both VMs will run, give one another uuid."
-                                .formatted(caller.shown(other.name())));
+                                .formatted(caller.describeVm(otherSpec.name())));
     }
 
-    private static Stream<String> shared(NicSpec own, NicSpec other) {
-        if (!own.bridge().equals(other.bridge()) || !own.vlan().equals(other.vlan())) {
+    private static Stream<String> describeSharedAddress(NicSpec nic, NicSpec otherNic) {
+        if (!nic.bridge().equals(otherNic.bridge()) || !nic.vlan().equals(otherNic.vlan())) {
             return Stream.of();
         }
-        return own.address().filter(_ -> own.address().equals(other.address())).stream()
+        return nic.address().filter(_ -> nic.address().equals(otherNic.address())).stream()
                 .map(address -> "the address " + address);
     }
 

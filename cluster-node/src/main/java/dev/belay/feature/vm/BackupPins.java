@@ -6,9 +6,9 @@ import dev.belay.cluster.Singletons;
 import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.http.ApiContext;
-import dev.belay.http.Carrier;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.ProblemException;
-import dev.belay.job.Progress;
+import dev.belay.job.ProgressLine;
 import dev.belay.model.VmSpec;
 import dev.belay.os.PeriodicTask;
 import java.util.List;
@@ -19,14 +19,14 @@ import java.util.function.Supplier;
 import org.apache.pekko.stream.javadsl.Source;
 
 /** Protects backups from removal until a VM in the cluster log refers to them (safety.md 33). */
-public record BackupPins(ClusterReader reader, EntityRequests entities, Carrier carrier) {
+public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwaiter replyAwaiter) {
     public BackupPins(ApiContext api) {
-        this(api.reader(), api.entities(), api.carrier());
+        this(api.reader(), api.entities(), api.replyAwaiter());
     }
 
     /** Takes or renews a pin. Does nothing until the cluster version has pins. */
-    public void pin(String id, String folder) {
-        request(new BackupLocks.LockBackup(id, folder, false));
+    public void pin(String id, String directory) {
+        request(new BackupLocks.LockBackup(id, directory, false));
     }
 
     /** Never fails, because a pin that stays behind expires. */
@@ -39,71 +39,71 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, Carrier 
     }
 
     private void request(BackupLocks.Input input) {
-        if (reader.version() < BackupLocks.SINCE) {
+        if (reader.version() < BackupLocks.MIN_CLUSTER_VERSION) {
             return;
         }
         var reply =
-                carrier.answered(
+                replyAwaiter.awaitOrNotResponding(
                         entities.request(Singletons.BACKUP_LOCKS, input, Optional.empty()));
-        Carrier.done(
+        ReplyAwaiter.getOrThrow(
                 reply,
-                Carrier.conflict(VmResource.UNCHANGED, "Try again, or choose another backup."));
+                ReplyAwaiter.asConflict(VmResource.NOTHING_CHANGED, "Try again, or choose another backup."));
     }
 
     /** Pins the backups that these VMs start from, while {@code commit} checks and stores them. */
-    <T> T around(List<VmSpec> specs, Supplier<T> commit) {
+    <T> T withPinned(List<VmSpec> specs, Supplier<T> commit) {
         var work = commit;
-        for (var folder :
+        for (var directory :
                 specs.stream()
-                        .flatMap(spec -> BackupSources.of(spec).stream())
+                        .flatMap(spec -> BackupSources.candidateDirectories(spec).stream())
                         .distinct()
                         .toList()) {
             var inner = work;
-            work = () -> around(folder, inner);
+            work = () -> withPinned(directory, inner);
         }
         return work.get();
     }
 
-    private <T> T around(String folder, Supplier<T> commit) {
+    private <T> T withPinned(String directory, Supplier<T> commit) {
         var id = UUID.randomUUID().toString();
-        boolean isUnknown = false;
+        boolean isOutcomeUnknown = false;
         try {
-            pin(id, folder);
+            pin(id, directory);
             return commit.get();
         } catch (RuntimeException | Error e) {
-            isUnknown = VmCreation.isUnknown(e);
+            isOutcomeUnknown = VmCreationHandler.isOutcomeUnknown(e);
             throw e;
         } finally {
             // A request with an unknown outcome may still be committed, so its pin is left to
             // expire.
-            if (!isUnknown) {
+            if (!isOutcomeUnknown) {
                 unpin(id);
             }
         }
     }
 
     /** Pins a backup before an operation starts, and until its progress stream ends. */
-    public Source<Progress, ?> during(String folder, Supplier<Source<Progress, ?>> start) {
+    public Source<ProgressLine, ?> pinWhileStreaming(String directory, Supplier<Source<ProgressLine, ?>> startOperation) {
         var id = UUID.randomUUID().toString();
         try {
-            pin(id, folder);
-            return start.get().watchTermination((_, end) -> hold(id, folder, end));
+            pin(id, directory);
+            return startOperation.get().watchTermination((_, termination) -> renewUntil(id, directory, termination));
         } catch (RuntimeException e) {
             unpin(id);
             throw e;
         }
     }
 
-    private CompletionStage<?> hold(String id, String folder, CompletionStage<?> end) {
+    private CompletionStage<?> renewUntil(String id, String directory, CompletionStage<?> termination) {
         var renewal =
                 new PeriodicTask(
                         "backup-pin",
-                        "renew the pin of " + folder,
-                        BackupLocks.RENEWAL,
-                        () -> BackupLocks.RENEWAL,
-                        () -> pin(id, folder));
+                        "renew the pin of " + directory,
+                        BackupLocks.RENEWAL_INTERVAL,
+                        () -> BackupLocks.RENEWAL_INTERVAL,
+                        () -> pin(id, directory));
         renewal.start();
-        return end.whenCompleteAsync(
+        return termination.whenCompleteAsync(
                 (_, _) -> {
                     renewal.close();
                     unpin(id);

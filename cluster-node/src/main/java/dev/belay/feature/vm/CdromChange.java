@@ -3,7 +3,7 @@ package dev.belay.feature.vm;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.RequestBody;
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import dev.belay.model.CdromSpec;
 import dev.belay.model.VmSpec;
 import dev.belay.spec.SpecReader;
@@ -27,29 +27,29 @@ record CdromChange(String drive, Optional<String> image) {
                                 Optional.of(
                                         fields.required(
                                                 "image",
-                                                SpecReader.image(fields, "image"),
-                                                SpecReader.PATH_FORM))));
+                                                SpecReader.readImage(fields, "image"),
+                                                SpecReader.PATH_FORMAT_DESCRIPTION))));
     }
 
     /** The VM with that medium. */
-    VmSpec in(VmSpec vm) {
-        if (vm.cdroms().stream().noneMatch(one -> one.name().equals(drive))) {
+    VmSpec applyTo(VmSpec spec) {
+        if (spec.cdroms().stream().noneMatch(cdrom -> cdrom.name().equals(drive))) {
             throw new ProblemException(
                     Code.INVALID_PARAMETER,
                     "VM '%s' has no CD drive '%s' (available: %s). Nothing was changed."
                             .formatted(
-                                    vm.name(),
-                                    Fields.shown(drive),
-                                    vm.cdroms().isEmpty()
+                                    spec.name(),
+                                    FieldReader.toDisplayText(drive),
+                                    spec.cdroms().isEmpty()
                                             ? "none"
-                                            : vm.cdroms().stream()
+                                            : spec.cdroms().stream()
                                                     .map(CdromSpec::name)
                                                     .collect(Collectors.joining(", "))),
                     "To add a drive, stop the VM, add the drive to 'cdroms' in its specification, and run belay vm change -f <file>.");
         }
-        return vm.withCdroms(
-                vm.cdroms().stream()
-                        .map(one -> one.name().equals(drive) ? new CdromSpec(drive, image) : one)
+        return spec.withCdroms(
+                spec.cdroms().stream()
+                        .map(cdrom -> cdrom.name().equals(drive) ? new CdromSpec(drive, image) : cdrom)
                         .toList());
     }
 }

@@ -19,11 +19,11 @@ final class ConsoleSelection {
     private ConsoleSelection() {}
 
     /** Of two that run it the first is heard; a second one may have written nothing yet. */
-    static Optional<Console> newest(Map<ServerName, ConsoleLog> found, Optional<ServerName> runs) {
-        return found.entrySet().stream()
+    static Optional<Console> newest(Map<ServerName, ConsoleLog> logsByServer, Optional<ServerName> primary) {
+        return logsByServer.entrySet().stream()
                 .max(
                         Comparator.comparing((Map.Entry<ServerName, ConsoleLog> log) ->
-                                        runs.filter(log.getKey()::equals).isPresent())
+                                        primary.filter(log.getKey()::equals).isPresent())
                                 .thenComparing(log -> log.getValue().epoch().value()))
                 .map(log -> new Console(log.getKey(), log.getValue().text()));
     }

@@ -1,6 +1,7 @@
 package dev.belay.feature.vm;
 
-import dev.belay.decision.Remains;
+import dev.belay.model.WireName;
+import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
@@ -16,9 +17,9 @@ import java.util.Optional;
 /**
  * One server's file of a mirrored disk.
  *
- * @param whole false: half a copy, or its newest bytes lie beside it
+ * @param complete false: half a copy, or its newest bytes lie beside it
  * @param newest whether no other server has newer bytes of it; null when that is not known
- * @param free whether no VM has it or may need it, so that it can be removed
+ * @param removable whether no VM has it or may need it, so that it can be removed
  */
 public record DiskFileView(
         ServerName server,
@@ -27,17 +28,17 @@ public record DiskFileView(
         String path,
         int sizeMiB,
         int usedMiB,
-        Instant written,
-        boolean whole,
+        @WireName("written") Instant modifiedAt,
+        @WireName("whole") boolean complete,
         Optional<Boolean> newest,
-        boolean free,
+        @WireName("free") boolean removable,
         String explanation) {
 
     /**
      * @param state of the VM of that name; empty: not known now
      */
     static DiskFileView of(ServerName server, DiskFile file, Optional<VmState> state) {
-        return state.map(known -> of(server, file, known))
+        return state.map(vmState -> of(server, file, vmState))
                 .orElseGet(() ->
                         view(
                                 server,
@@ -48,31 +49,31 @@ public record DiskFileView(
     }
 
     /** A file that a VM of another name goes on with as soon as it starts. */
-    static DiskFileView awaitedBy(ServerName server, DiskFile file, VmName heir) {
+    static DiskFileView reservedFor(ServerName server, DiskFile file, VmName inheritingVm) {
         return view(
                 server,
                 file,
                 Optional.empty(),
                 false,
-                "Will be used by VM '%s' when it starts".formatted(heir));
+                "Will be used by VM '%s' when it starts".formatted(inheritingVm));
     }
 
     private static DiskFileView of(ServerName server, DiskFile file, VmState state) {
-        if (state instanceof Present present && isOwn(present, file)) {
+        if (state instanceof Present present && isOwnedBy(present, file)) {
             var vm = present.vm();
-            boolean has =
+            boolean isAttached =
                     vm.spec().disks().stream()
                             .anyMatch(disk ->
                                     disk.kind() == DiskKind.MIRRORED
                                             && disk.name().equals(file.disk()));
-            return has
+            return isAttached
                     ? view(
                             server,
                             file,
-                            Optional.of(vm.legs().isEmpty() || vm.legs().contains(server)),
+                            Optional.of(vm.upToDateServers().isEmpty() || vm.upToDateServers().contains(server)),
                             false,
                             "In use by VM '%s'".formatted(file.vm()))
-                    : left(server, file, vm.past().kept(), "Detached from VM '%s'");
+                    : orphanView(server, file, vm.diskHistory().orphanedDisks(), "Detached from VM '%s'");
         }
         if (state instanceof Present present && isFallback(present.vm(), file)) {
             return view(
@@ -83,12 +84,12 @@ public record DiskFileView(
                     "Kept until VM '%s' has run from its reverted or restored disks"
                             .formatted(file.vm()));
         }
-        return left(
+        return orphanView(
                 server,
                 file,
                 switch (state) {
-                    case VmState.Absent absent -> absent.remains();
-                    case Present present -> present.vm().past().kept();
+                    case VmState.Absent absent -> absent.orphanedDisks();
+                    case Present present -> present.vm().diskHistory().orphanedDisks();
                 },
                 state instanceof Present
                         ? "Left by a revert (see vm revert --undo), restore or deleted VM '%s'"
@@ -99,45 +100,45 @@ public record DiskFileView(
      * Whether the file is this VM's own. It may be so even if it was set aside: then the VM is its
      * heir.
      */
-    private static boolean isOwn(Present present, DiskFile file) {
-        var past = present.vm().past();
-        return file.began().map(past::owns).orElse(!file.aside() && past.ran());
+    private static boolean isOwnedBy(Present present, DiskFile file) {
+        var history = present.vm().diskHistory();
+        return file.firstEpoch().map(history::owns).orElse(!file.movedAside() && history.hasRun());
     }
 
     /** Until the VM has run, its backup may still turn out to be lost (safety.md 29). */
     private static boolean isFallback(Vm vm, DiskFile file) {
-        return !vm.past().ran()
-                && !BackupSources.of(vm.spec()).isEmpty()
-                && vm.past().kept().stream().anyMatch(old -> !old.taken() && isOf(old, file));
+        return !vm.diskHistory().hasRun()
+                && !BackupSources.candidateDirectories(vm.spec()).isEmpty()
+                && vm.diskHistory().orphanedDisks().stream().anyMatch(orphans -> !orphans.detached() && containsFile(orphans, file));
     }
 
-    private static DiskFileView left(
-            ServerName server, DiskFile file, List<Remains> all, String whose) {
-        var remains = all.stream().filter(one -> isOf(one, file)).findFirst();
-        boolean known = file.began().isPresent() || !file.aside();
-        var words =
-                (known ? whose : "Orphaned by VM '%s' from a previous cluster")
+    private static DiskFileView orphanView(
+            ServerName server, DiskFile file, List<OrphanedDisks> candidates, String explanationFormat) {
+        var match = candidates.stream().filter(orphans -> containsFile(orphans, file)).findFirst();
+        boolean isFromThisCluster = file.firstEpoch().isPresent() || !file.movedAside();
+        var explanation =
+                (isFromThisCluster ? explanationFormat : "Orphaned by VM '%s' from a previous cluster")
                         .formatted(file.vm());
         return view(
                 server,
                 file,
-                remains.map(one -> one.newest().contains(server)),
+                match.map(orphans -> orphans.upToDateServers().contains(server)),
                 true,
-                remains.filter(one -> !one.taken())
-                        .map(one -> words + ": --with-old-disks=" + one.last())
-                        .orElse(words));
+                match.filter(orphans -> !orphans.detached())
+                        .map(orphans -> explanation + ": --with-old-disks=" + orphans.lastEpoch())
+                        .orElse(explanation));
     }
 
-    static boolean isOf(Remains remains, DiskFile file) {
-        return remains.disks().stream().anyMatch(disk -> disk.name().equals(file.disk()))
-                && file.began().filter(remains::began).isPresent();
+    static boolean containsFile(OrphanedDisks orphans, DiskFile file) {
+        return orphans.disks().stream().anyMatch(disk -> disk.name().equals(file.disk()))
+                && file.firstEpoch().filter(orphans::includes).isPresent();
     }
 
     private static DiskFileView view(
             ServerName server,
             DiskFile file,
             Optional<Boolean> newest,
-            boolean free,
+            boolean removable,
             String explanation) {
         return new DiskFileView(
                 server,
@@ -146,10 +147,10 @@ public record DiskFileView(
                 file.path(),
                 file.sizeMiB(),
                 file.usedMiB(),
-                file.written(),
-                file.whole(),
+                file.modifiedAt(),
+                file.complete(),
                 newest,
-                free,
+                removable,
                 explanation);
     }
 }

@@ -1,20 +1,21 @@
 package dev.belay.feature.vm;
 
+import dev.belay.model.WireName;
 import dev.belay.http.Handlers;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
-import dev.belay.decision.Past;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Carrier;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.replica.DiskFile;
@@ -29,12 +30,12 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /disks}: the files of mirrored disks on all servers, also of VMs that were deleted. */
 public record DiskResource(ApiContext api) implements Resource {
-    private static final String LOOK = "List disk files: belay vm disks, or GET /api/v1/disks.";
+    private static final String LIST_DISKS_HINT = "List disk files: belay vm disks, or GET /api/v1/disks.";
 
     /**
-     * @param silent servers that did not answer: what they have is not in the list
+     * @param unresponsive servers that did not answer: what they have is not in the list
      */
-    public record Listed(List<DiskFileView> disks, List<ServerName> silent) {}
+    public record DiskListView(List<DiskFileView> disks, @WireName("silent") List<ServerName> unresponsive) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -43,65 +44,65 @@ public record DiskResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse list(HttpRequest request) {
-        Query.of(request);
+        QueryParameters.of(request);
         var caller = Caller.of(request);
-        var files = files();
-        var states = states(files);
-        return Answers.json(
+        var files = queryFiles();
+        var states = lookUpStates(files);
+        return Responses.json(
                 200,
-                new Listed(
+                new DiskListView(
                         views(files, states).stream()
-                                .filter(file -> caller.mayAskFor(file.vm()))
+                                .filter(file -> caller.canAccess(file.vm()))
                                 .toList(),
-                        silent(files)));
+                        unresponsiveServers(files)));
     }
 
     /** Removes one file, which the request names as the list does. */
     HttpResponse remove(HttpRequest request) {
-        var query = Query.of(request, "server", "path");
-        var server = required(query, "server");
-        var path = required(query, "path");
-        var files = files();
+        var query = QueryParameters.of(request, "server", "path");
+        var server = requiredParameter(query, "server");
+        var path = requiredParameter(query, "path");
+        var files = queryFiles();
         var file =
                 files.entrySet().stream()
                         .filter(entry -> entry.getKey().value().equals(server))
                         .flatMap(entry -> entry.getValue().stream())
-                        .filter(one -> one.path().equals(path))
+                        .filter(candidate -> candidate.path().equals(path))
                         .findFirst()
-                        .orElseThrow(() -> unknown(server, path));
+                        .orElseThrow(() -> diskNotFound(server, path));
         return remove(new ServerName(server), file);
     }
 
     private HttpResponse remove(ServerName server, DiskFile file) {
-        var state = state(show(file.vm()));
+        var state = awaitCurrentState(startLookup(file.vm()));
         var view = view(server, file, state);
-        if (!view.free()) {
+        if (!view.removable()) {
             throw refusal(view.explanation());
         }
-        var refused = new VmQueries(api).remove(server, file);
-        refused.ifPresent(why -> {
-            throw refusal(why);
+        var error = new VmQueries(api).removeDiskFile(server, file);
+        error.ifPresent(reason -> {
+            throw refusal(reason);
         });
-        return Answers.json(200, view);
+        return Responses.json(200, view);
     }
 
-    private Map<ServerName, List<DiskFile>> files() {
+    private Map<ServerName, List<DiskFile>> queryFiles() {
         return new VmQueries(api).diskFiles();
     }
 
     private DiskFileView view(ServerName server, DiskFile file, Optional<VmState> state) {
         return api.reader().vms().stream()
                 .map(VmState.Present::vm)
-                .filter(vm -> isLegacyOf(vm.past(), file))
+                .filter(vm -> inheritsFile(vm.diskHistory(), file))
                 .findFirst()
-                .map(heir -> DiskFileView.awaitedBy(server, file, heir.spec().name()))
+                .map(inheritingVm -> DiskFileView.reservedFor(server, file, inheritingVm.spec().name()))
                 .orElseGet(() -> DiskFileView.of(server, file, state));
     }
 
-    private static boolean isLegacyOf(Past past, DiskFile file) {
-        return past.legacy()
-                .filter(legacy -> legacy.vm().equals(file.vm()))
-                .filter(legacy -> file.began().filter(legacy::began).isPresent())
+    private static boolean inheritsFile(DiskHistory history, DiskFile file) {
+        return history.inheritance()
+                .filter(inheritance -> inheritance.vm().equals(file.vm()))
+                .filter(inheritance -> file.firstEpoch().filter(inheritance::includes).isPresent())
                 .isPresent();
     }
 
@@ -123,7 +124,7 @@ public record DiskResource(ApiContext api) implements Resource {
                 .toList();
     }
 
-    private List<ServerName> silent(Map<ServerName, List<DiskFile>> files) {
+    private List<ServerName> unresponsiveServers(Map<ServerName, List<DiskFile>> files) {
         return api.reader().nodes().stream()
                 .filter(node -> node.role().equals("server"))
                 .map(NodeInfo::name)
@@ -131,36 +132,36 @@ public record DiskResource(ApiContext api) implements Resource {
                 .toList();
     }
 
-    private Map<VmName, Optional<VmState>> states(Map<ServerName, List<DiskFile>> files) {
-        var asked = new HashMap<VmName, CompletionStage<EntityRequests.Shown>>();
+    private Map<VmName, Optional<VmState>> lookUpStates(Map<ServerName, List<DiskFile>> files) {
+        var lookups = new HashMap<VmName, CompletionStage<EntityRequests.VmLookup>>();
         files.values().stream()
                 .flatMap(List::stream)
                 .map(DiskFile::vm)
                 .distinct()
-                .forEach(vm -> asked.put(vm, show(vm)));
+                .forEach(vm -> lookups.put(vm, startLookup(vm)));
         var states = new HashMap<VmName, Optional<VmState>>();
-        asked.forEach((vm, answer) -> states.put(vm, state(answer)));
+        lookups.forEach((vm, pendingLookup) -> states.put(vm, awaitCurrentState(pendingLookup)));
         return states;
     }
 
-    private CompletionStage<EntityRequests.Shown> show(VmName vm) {
-        return Handlers.withTimeout(api.entities().show(vm), api.limits().patience());
+    private CompletionStage<EntityRequests.VmLookup> startLookup(VmName vm) {
+        return Handlers.withTimeout(api.entities().lookUp(vm), api.limits().requestTimeout());
     }
 
     /**
      * The state of a VM, only if its entity told it: whoever knows less could give away what the VM
      * needs.
      */
-    private Optional<VmState> state(CompletionStage<EntityRequests.Shown> answer) {
+    private Optional<VmState> awaitCurrentState(CompletionStage<EntityRequests.VmLookup> pendingLookup) {
         try {
-            var shown = Handlers.await(answer);
-            return shown.current() ? Optional.of(shown.state()) : Optional.empty();
+            var lookup = Handlers.await(pendingLookup);
+            return lookup.current() ? Optional.of(lookup.state()) : Optional.empty();
         } catch (RuntimeException _) {
             return Optional.empty();
         }
     }
 
-    private static String required(Query query, String name) {
+    private static String requiredParameter(QueryParameters query, String name) {
         return query.text(name)
                 .orElseThrow(() ->
                         new ProblemException(
@@ -170,16 +171,16 @@ public record DiskResource(ApiContext api) implements Resource {
                                 "Specify server and path as listed by GET /api/v1/disks."));
     }
 
-    private static ProblemException unknown(String server, String path) {
+    private static ProblemException diskNotFound(String server, String path) {
         return new ProblemException(
                 Code.DISK_NOT_FOUND,
                 "Mirrored disk file %s was not found on server '%s', or the server is unreachable."
-                        .formatted(Fields.shown(path, 200), Fields.shown(server)),
-                LOOK);
+                        .formatted(FieldReader.toDisplayText(path, 200), FieldReader.toDisplayText(server)),
+                LIST_DISKS_HINT);
     }
 
-    private static ProblemException refusal(String why) {
+    private static ProblemException refusal(String reason) {
         return new ProblemException(
-                Code.CONFLICT, Carrier.sentence(why) + " Nothing was removed.", LOOK);
+                Code.CONFLICT, ReplyAwaiter.asSentence(reason) + " Nothing was removed.", LIST_DISKS_HINT);
     }
 }

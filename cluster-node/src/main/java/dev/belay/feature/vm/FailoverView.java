@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import dev.belay.model.WireName;
 import dev.belay.decision.Failover;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.model.ServerName;
@@ -34,26 +35,26 @@ public record FailoverView(
      * @param tookMs null when it has no duration
      */
     public record StepView(
-            Instant at, long afterMs, String where, String what, Optional<Long> tookMs) {}
+            Instant at, long afterMs, @WireName("where") String node, @WireName("what") String description, Optional<Long> tookMs) {}
 
     /** The VM's failovers, the newest last, and after them the one in progress. */
-    static List<FailoverView> all(Vm vm) {
+    static List<FailoverView> listFor(Vm vm) {
         return Stream.concat(vm.reports().stream(), vm.failover().stream())
                 .map(FailoverView::of)
                 .toList();
     }
 
     static FailoverView of(Failover failover) {
-        var first = failover.firstSign();
+        var startedAt = failover.firstSymptomAt();
         var steps =
                 failover.steps().stream()
                         .sorted(Comparator.comparing(Failover.Step::at))
                         .map(step ->
                                 new StepView(
                                         step.at(),
-                                        between(first, step.at()),
-                                        step.where(),
-                                        step.what(),
+                                        millisBetween(startedAt, step.at()),
+                                        step.node(),
+                                        step.description(),
                                         Optional.of(step.tookMs()).filter(ms -> ms >= 0)))
                         .toList();
         return new FailoverView(
@@ -61,14 +62,14 @@ public record FailoverView(
                 failover.cause(),
                 failover.from(),
                 failover.to(),
-                first,
+                startedAt,
                 failover.endedAt(),
-                failover.length().map(Duration::toMillis),
+                failover.duration().map(Duration::toMillis),
                 steps,
                 failover.isPlanned());
     }
 
-    private static long between(Instant from, Instant to) {
+    private static long millisBetween(Instant from, Instant to) {
         return Duration.between(from, to).toMillis();
     }
 }

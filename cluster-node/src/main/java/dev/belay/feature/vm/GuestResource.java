@@ -1,14 +1,14 @@
 package dev.belay.feature.vm;
 
-import dev.belay.http.Admitted;
+import dev.belay.http.Reauthentication;
 import dev.belay.http.ApiContext;
-import dev.belay.http.Carrier;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.replica.GuestDoor;
+import dev.belay.replica.GuestEndpoint;
 import dev.belay.server.GuestStreams;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.http.javadsl.model.AttributeKeys;
@@ -30,7 +30,7 @@ import org.apache.pekko.util.ByteString;
  */
 record GuestResource(ApiContext api) implements Resource {
     /** What viewers in browsers call a stream of bytes, if they call it anything. */
-    private static final String PROTOCOL = "binary";
+    private static final String SUBPROTOCOL = "binary";
 
     @Override
     public void register(RouteTable routes) {
@@ -41,59 +41,59 @@ record GuestResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse screen(String vm, HttpRequest request) {
-        return talk(vm, GuestDoor.SCREEN, request);
+        return openWebSocket(vm, GuestEndpoint.SCREEN, request);
     }
 
     private HttpResponse console(String vm, HttpRequest request) {
-        return talk(vm, GuestDoor.CONSOLE, request);
+        return openWebSocket(vm, GuestEndpoint.CONSOLE, request);
     }
 
     private HttpResponse screenshot(String vm, HttpRequest request) {
-        Query.of(request);
-        var guest = open(vm, GuestDoor.PICTURE);
+        QueryParameters.of(request);
+        var streams = open(vm, GuestEndpoint.PICTURE);
         return HttpResponse.create()
                 .addHeader(RawHeader.create("Cache-Control", "no-store"))
                 .withEntity(
                         HttpEntities.createChunked(
-                                MediaTypes.IMAGE_PNG.toContentType(), guest.listening()));
+                                MediaTypes.IMAGE_PNG.toContentType(), streams.readOnlySource()));
     }
 
     private HttpResponse addresses(String vm, HttpRequest request) {
-        Query.of(request);
-        var guest = open(vm, GuestDoor.ADDRESSES);
+        QueryParameters.of(request);
+        var streams = open(vm, GuestEndpoint.ADDRESSES);
         return HttpResponse.create()
                 .withEntity(
                         HttpEntities.createChunked(
-                                ContentTypes.APPLICATION_JSON, guest.listening()));
+                                ContentTypes.APPLICATION_JSON, streams.readOnlySource()));
     }
 
-    private HttpResponse talk(String vm, GuestDoor door, HttpRequest request) {
-        Query.of(request);
+    private HttpResponse openWebSocket(String vm, GuestEndpoint endpoint, HttpRequest request) {
+        QueryParameters.of(request);
         var upgrade = request.getAttribute(AttributeKeys.webSocketUpgrade);
-        var guest = open(vm, door);
-        return upgrade.map(wanted -> answer(wanted, guest, request))
-                .orElseThrow(() -> noWebSocket(door));
+        var streams = open(vm, endpoint);
+        return upgrade.map(handshake -> acceptUpgrade(handshake, streams, request))
+                .orElseThrow(() -> upgradeRequired(endpoint));
     }
 
-    private static HttpResponse answer(
-            WebSocketUpgrade upgrade, GuestStreams guest, HttpRequest request) {
-        var typed = Flow.of(Message.class).flatMapConcat(GuestResource::bytes).to(guest.toGuest());
-        var shown =
-                guest.fromGuest()
+    private static HttpResponse acceptUpgrade(
+            WebSocketUpgrade upgrade, GuestStreams streams, HttpRequest request) {
+        var input = Flow.of(Message.class).flatMapConcat(GuestResource::toBytes).to(streams.toGuest());
+        var output =
+                streams.fromGuest()
                         .map(bytes -> (Message) BinaryMessage.create(bytes))
-                        .via(Admitted.whileIn(request));
-        var both = Flow.fromSinkAndSourceCoupled(typed, shown);
-        boolean isNamed = false;
+                        .via(Reauthentication.whileAuthenticated(request));
+        var flow = Flow.fromSinkAndSourceCoupled(input, output);
+        boolean isSubprotocolRequested = false;
         for (var protocol : upgrade.getRequestedProtocols()) {
-            isNamed |= protocol.equals(PROTOCOL);
+            isSubprotocolRequested |= protocol.equals(SUBPROTOCOL);
         }
-        return isNamed
-                ? upgrade.handleMessagesWith(both, PROTOCOL)
-                : upgrade.handleMessagesWith(both);
+        return isSubprotocolRequested
+                ? upgrade.handleMessagesWith(flow, SUBPROTOCOL)
+                : upgrade.handleMessagesWith(flow);
     }
 
     /** A message may come in parts, and a program may send what people type as text. */
-    private static Source<ByteString, NotUsed> bytes(Message message) {
+    private static Source<ByteString, NotUsed> toBytes(Message message) {
         return message.isText()
                 ? message.asTextMessage()
                         .getStreamedText()
@@ -104,22 +104,22 @@ record GuestResource(ApiContext api) implements Resource {
                         .mapMaterializedValue(_ -> NotUsed.getInstance());
     }
 
-    private GuestStreams open(String name, GuestDoor door) {
-        var vm = VmResource.name(name);
-        var there = VmResource.find(api, vm);
-        var opened = api.carrier().within(new VmQueries(api).open(there, door));
-        return Carrier.done(
-                opened,
-                Carrier.conflict(
+    private GuestStreams open(String name, GuestEndpoint endpoint) {
+        var vm = VmResource.parseName(name);
+        var state = VmResource.find(api, vm);
+        var reply = api.replyAwaiter().awaitWithTimeout(new VmQueries(api).open(state, endpoint));
+        return ReplyAwaiter.getOrThrow(
+                reply,
+                ReplyAwaiter.asConflict(
                         "Check the VM's status: belay vm show %s, or GET /api/v1/vms/%s."
                                 .formatted(vm, vm)));
     }
 
-    private static ProblemException noWebSocket(GuestDoor door) {
+    private static ProblemException upgradeRequired(GuestEndpoint endpoint) {
         return new ProblemException(
                 Code.UPGRADE_REQUIRED,
-                "The guest's %s requires a WebSocket connection.".formatted(door.word()),
-                door == GuestDoor.SCREEN
+                "The guest's %s requires a WebSocket connection.".formatted(endpoint.displayName()),
+                endpoint == GuestEndpoint.SCREEN
                         ? "Use belay vm screen <name>, or a viewer such as noVNC. For a screenshot, use GET …/screenshot."
                         : "Use belay vm terminal <name>. For recent output, use GET …/console.");
     }

@@ -5,11 +5,11 @@ import dev.belay.cluster.Singletons;
 import dev.belay.decision.image.Images;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.RequestBody;
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import dev.belay.model.CdromSpec;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.DiskSpec;
-import dev.belay.model.Fault;
+import dev.belay.model.FieldError;
 import dev.belay.model.VmSpec;
 import dev.belay.spec.SpecReader;
 import java.util.ArrayList;
@@ -22,7 +22,7 @@ import java.util.stream.Stream;
  * Finds the images of the cluster that a specification names. The VM keeps their sums, so that each
  * server begins its disks as the same bytes.
  */
-record ImageResolver(Images known) {
+record ImageResolver(Images images) {
     static ImageResolver of(ClusterReader reader) {
         return new ImageResolver(reader.state(Singletons.IMAGES));
     }
@@ -30,90 +30,90 @@ record ImageResolver(Images known) {
     /**
      * The same specification with the images that it names.
      *
-     * @param now the VM as it is, which keeps its images whatever has their names by now; empty: it
+     * @param currentSpec the VM as it is, which keeps its images whatever has their names by now; empty: it
      *     is new
      */
-    VmSpec in(VmSpec wish, Optional<VmSpec> now) {
-        var faults = new ArrayList<Fault>();
-        var before = now.stream().flatMap(VmSpec::files).toList();
+    VmSpec resolve(VmSpec desiredSpec, Optional<VmSpec> currentSpec) {
+        var errors = new ArrayList<FieldError>();
+        var currentFiles = currentSpec.stream().flatMap(VmSpec::files).toList();
         var disks = new ArrayList<DiskSpec>();
-        for (int k = 0; k < wish.disks().size(); k++) {
-            disks.add(disk(wish.disks().get(k), "disks[%d]".formatted(k), before, faults));
+        for (int i = 0; i < desiredSpec.disks().size(); i++) {
+            disks.add(resolveDisk(desiredSpec.disks().get(i), "disks[%d]".formatted(i), currentFiles, errors));
         }
         var drives = new ArrayList<CdromSpec>();
-        for (int k = 0; k < wish.cdroms().size(); k++) {
-            drives.add(drive(wish.cdroms().get(k), "cdroms[%d]".formatted(k), before, faults));
+        for (int i = 0; i < desiredSpec.cdroms().size(); i++) {
+            drives.add(resolveDrive(desiredSpec.cdroms().get(i), "cdroms[%d]".formatted(i), currentFiles, errors));
         }
-        if (!faults.isEmpty()) {
-            throw RequestBody.invalid(Code.INVALID_SPEC, faults);
+        if (!errors.isEmpty()) {
+            throw RequestBody.invalid(Code.INVALID_SPEC, errors);
         }
-        return wish.withDisks(disks).withCdroms(drives);
+        return desiredSpec.withDisks(disks).withCdroms(drives);
     }
 
-    private DiskSpec disk(DiskSpec disk, String field, List<String> before, List<Fault> faults) {
-        var name = disk.path().filter(ClusterImage::isNamed);
+    private DiskSpec resolveDisk(DiskSpec disk, String field, List<String> currentFiles, List<FieldError> errors) {
+        var name = disk.path().filter(ClusterImage::isClusterImage);
         if (name.isEmpty()) {
             return disk;
         }
-        var found = find(name.get(), field + ".image", before, faults);
-        if (!disk.kind().isMade() && ClusterImage.isReference(found)) {
-            faults.add(
-                    new Fault(
+        var reference = findReference(name.get(), field + ".image", currentFiles, errors);
+        if (!disk.kind().isMade() && ClusterImage.isReference(reference)) {
+            errors.add(
+                    new FieldError(
                             field + ".kind",
                             "must be mirrored or ephemeral, because cluster images are read-only templates"));
         }
-        var format = found.endsWith(".iso") ? "raw" : "qcow2";
+        var format = reference.endsWith(".iso") ? "raw" : "qcow2";
         if (!disk.format().isEmpty() && !disk.format().equals(format)) {
-            faults.add(
-                    new Fault(
+            errors.add(
+                    new FieldError(
                             field + ".format",
                             "image '%s' is %s; omit format".formatted(name.get(), format)));
         }
-        return disk.withPath(found).withFormat(format);
+        return disk.withPath(reference).withFormat(format);
     }
 
-    private CdromSpec drive(
-            CdromSpec drive, String field, List<String> before, List<Fault> faults) {
-        var name = drive.image().filter(ClusterImage::isNamed);
+    private CdromSpec resolveDrive(
+            CdromSpec drive, String field, List<String> currentFiles, List<FieldError> errors) {
+        var name = drive.image().filter(ClusterImage::isClusterImage);
         if (name.isEmpty()) {
             return drive;
         }
-        var found = find(name.get(), field + ".image", before, faults);
-        if (found.endsWith(".qcow2")) {
-            faults.add(
-                    new Fault(
+        var reference = findReference(name.get(), field + ".image", currentFiles, errors);
+        if (reference.endsWith(".qcow2")) {
+            errors.add(
+                    new FieldError(
                             field + ".image",
                             "'%s' is a disk image, not an ISO"
-                                    .formatted(ClusterImage.shown(found))));
+                                    .formatted(ClusterImage.displayName(reference))));
         }
-        return new CdromSpec(drive.name(), Optional.of(found));
+        return new CdromSpec(drive.name(), Optional.of(reference));
     }
 
-    private String find(String name, String field, List<String> before, List<Fault> faults) {
+    private String findReference(String name, String field, List<String> currentFiles, List<FieldError> errors) {
         return Stream.concat(
-                        before.stream()
-                                .filter(ClusterImage::isNamed)
-                                .filter(old ->
-                                        old.equals(name) || ClusterImage.shown(old).equals(name)),
-                        known.find(name).map(ClusterImage::reference).stream())
+                        currentFiles.stream()
+                                .filter(ClusterImage::isClusterImage)
+                                .filter(file ->
+                                        file.equals(name) || ClusterImage.displayName(file).equals(name)),
+                        images.find(name).map(ClusterImage::reference).stream())
                 .findFirst()
                 .orElseGet(() -> {
-                    faults.add(
-                            new Fault(
+                    errors.add(
+                            new FieldError(
                                     field,
                                     "expected %s, or a cluster image (%s), but got '%s'"
                                             .formatted(
-                                                    SpecReader.PATH_FORM,
-                                                    names(),
-                                                    Fields.shown(name))));
+                                                    SpecReader.PATH_FORMAT_DESCRIPTION,
+                                                    describeAvailableImages(),
+                                                    FieldReader.toDisplayText(name))));
                     return name;
                 });
     }
 
-    private String names() {
-        return known.all().isEmpty()
+    private String describeAvailableImages() {
+        return images.all().isEmpty()
                 ? "none yet; see belay image add"
-                : known.all().stream()
+                : images.all().stream()
                         .map(ClusterImage::name)
                         .sorted()
                         .limit(10)

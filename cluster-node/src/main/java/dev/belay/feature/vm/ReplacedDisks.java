@@ -1,6 +1,6 @@
 package dev.belay.feature.vm;
 
-import dev.belay.decision.Remains;
+import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.decision.vm.state.DiskChange;
 import dev.belay.decision.vm.state.Vm;
@@ -21,79 +21,79 @@ final class ReplacedDisks {
     private ReplacedDisks() {}
 
     /** Returns the disks that the VM had before its revert, or fails with a problem. */
-    static Remains of(Vm vm, Optional<Vm> before) {
+    static OrphanedDisks of(Vm vm, Optional<Vm> vmBeforeRevert) {
         var name = vm.spec().name();
-        return before.flatMap(old ->
-                        DiskChange.remains(old).stream()
-                                .filter(disks -> !old.past().kept().contains(disks))
+        return vmBeforeRevert.flatMap(previous ->
+                        DiskChange.orphanedDisksAfterDeletion(previous).stream()
+                                .filter(disks -> !previous.diskHistory().orphanedDisks().contains(disks))
                                 .findFirst())
-                .filter(vm.past().kept()::contains)
+                .filter(vm.diskHistory().orphanedDisks()::contains)
                 .orElseThrow(() ->
                         new ProblemException(
                                 Problem.Code.CONFLICT,
                                 "VM '%s' has no revert to undo.".formatted(name)
-                                        + VmResource.UNCHANGED,
+                                        + VmResource.NOTHING_CHANGED,
                                 "List its disk files: belay vm disks " + name));
     }
 
     /** Fails unless a server that is up has an up-to-date file of each disk. */
-    static void requireFiles(VmName vm, Remains disks, Map<ServerName, List<DiskFile>> files) {
-        for (var server : disks.newest()) {
-            long found =
+    static void requireFiles(VmName vm, OrphanedDisks disks, Map<ServerName, List<DiskFile>> files) {
+        for (var server : disks.upToDateServers()) {
+            long foundCount =
                     files.getOrDefault(server, List.of()).stream()
-                            .filter(file -> file.vm().equals(vm) && DiskFileView.isOf(disks, file))
+                            .filter(file -> file.vm().equals(vm) && DiskFileView.containsFile(disks, file))
                             .map(DiskFile::disk)
                             .distinct()
                             .count();
-            if (found == disks.disks().size()) {
+            if (foundCount == disks.disks().size()) {
                 return;
             }
         }
         throw new ProblemException(
                 Problem.Code.CONFLICT,
                 "The disks from before the revert were removed, or their servers (%s) are down."
-                                .formatted(servers(disks))
-                        + VmResource.UNCHANGED,
+                                .formatted(describeServers(disks))
+                        + VmResource.NOTHING_CHANGED,
                 "List the files: belay vm disks " + vm);
     }
 
-    static Optional<String> detachWarning(VmSpec now, VmSpec reverted) {
-        var detached = onlyIn(now, reverted);
+    static Optional<String> detachWarning(VmSpec currentSpec, VmSpec revertedSpec) {
+        var detached = diskNamesOnlyIn(currentSpec, revertedSpec);
         return detached.isEmpty()
                 ? Optional.empty()
                 : Optional.of(
                         "These disks did not exist then, and are detached: %s. Their data is kept with the replaced disks; to return to those: belay vm revert %s --undo"
-                                .formatted(String.join(", ", detached), now.name()));
+                                .formatted(String.join(", ", detached), currentSpec.name()));
     }
 
     /** Warns of each added disk that starts empty although an older disk had its name. */
-    static VmCreation.Make withReattachWarnings(Vm vm, VmCreation.Make make) {
-        var changed = make.spec();
-        var warnings = new ArrayList<>(make.warnings());
-        for (var name : onlyIn(changed, vm.spec())) {
-            var namesakes =
-                    vm.past().kept().stream()
-                            .filter(old ->
-                                    old.disks().stream().anyMatch(disk -> disk.name().equals(name)))
+    static VmCreationHandler.ValidatedSpec withReusedNameWarnings(Vm vm, VmCreationHandler.ValidatedSpec validated) {
+        var changedSpec = validated.spec();
+        var warnings = new ArrayList<>(validated.warnings());
+        for (var name : diskNamesOnlyIn(changedSpec, vm.spec())) {
+            var orphansWithSameName =
+                    vm.diskHistory().orphanedDisks().stream()
+                            .filter(orphans ->
+                                    orphans.disks().stream().anyMatch(disk -> disk.name().equals(name)))
                             .toList();
-            if (!namesakes.isEmpty()
-                    && namesakes.stream()
-                            .noneMatch(old -> old.taken() && vm.past().owns(old.last()))) {
+            if (!orphansWithSameName.isEmpty()
+                    && orphansWithSameName.stream()
+                            .noneMatch(orphans -> orphans.detached() && vm.diskHistory().owns(orphans.lastEpoch()))) {
                 warnings.add(
                         "Disk '%1$s' is a new disk. The data of the earlier '%1$s' was set aside on %2$s by a revert, restore or deletion. Find its files with belay vm disks %3$s, or undo a revert with belay vm revert %3$s --undo."
-                                .formatted(name, servers(namesakes.getFirst()), changed.name()));
+                                .formatted(name, describeServers(orphansWithSameName.getFirst()), changedSpec.name()));
             }
         }
-        return new VmCreation.Make(changed, warnings);
+        return new VmCreationHandler.ValidatedSpec(changedSpec, warnings);
     }
 
-    private static List<String> onlyIn(VmSpec spec, VmSpec other) {
+    private static List<String> diskNamesOnlyIn(VmSpec spec, VmSpec otherSpec) {
         var names = new ArrayList<>(BackupSources.diskNames(spec));
-        names.removeAll(BackupSources.diskNames(other));
+        names.removeAll(BackupSources.diskNames(otherSpec));
         return names;
     }
 
-    private static String servers(Remains disks) {
-        return disks.newest().stream().map(ServerName::value).collect(Collectors.joining(" and "));
+    private static String describeServers(OrphanedDisks disks) {
+        return disks.upToDateServers().stream().map(ServerName::value).collect(Collectors.joining(" and "));
     }
 }

@@ -11,52 +11,52 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 
 /** Reads VM specifications from a request body. */
 final class SpecBody {
-    private static final String A_SPEC = "a VM specification";
+    private static final String EXPECTED_CONTENT = "a VM specification";
 
     private SpecBody() {}
 
     /**
-     * @param several whether they came as several documents or as a list; the answer is a list then
+     * @param isBatch whether they came as several documents or as a list; the answer is a list then
      */
-    record Specs(List<VmSpec> all, boolean several) {}
+    record Specs(List<VmSpec> specs, boolean isBatch) {}
 
-    static Specs specs(HttpEntity.Strict body) {
+    static Specs parse(HttpEntity.Strict body) {
         var syntax = RequestBody.syntax(body.getContentType());
-        return switch (SpecParser.parse(RequestBody.text(body, A_SPEC), syntax)) {
+        return switch (SpecParser.parse(RequestBody.text(body, EXPECTED_CONTENT), syntax)) {
             case SpecParser.Parsed(var spec) -> new Specs(List.of(spec), false);
-            case SpecParser.Several(var specs) -> new Specs(specs, true);
-            case SpecParser.Malformed(var why) -> throw RequestBody.malformed(A_SPEC, why);
-            case SpecParser.Invalid(var faults) ->
-                    throw RequestBody.invalid(Code.INVALID_SPEC, faults);
+            case SpecParser.ParsedList(var specs) -> new Specs(specs, true);
+            case SpecParser.Malformed(var reason) -> throw RequestBody.malformed(EXPECTED_CONTENT, reason);
+            case SpecParser.InvalidFields(var errors) ->
+                    throw RequestBody.invalid(Code.INVALID_SPEC, errors);
         };
     }
 
     /**
-     * Like {@link #specs}. A specification with every field was written by Belay, for a backup or
+     * Like {@link #parse}. A specification with every field was written by Belay, for a backup or
      * {@code vm show}, and describes an existing VM. That must not get the hardware of a new one.
      */
-    static Specs toCreate(HttpEntity.Strict body, NewHardware hardware) {
-        var specs = specs(body);
+    static Specs parseForCreation(HttpEntity.Strict body, HardwareResolver hardwareResolver) {
+        var parsed = parse(body);
         var objects =
-                SpecParser.objects(
-                                RequestBody.text(body, A_SPEC),
+                SpecParser.vmObjects(
+                                RequestBody.text(body, EXPECTED_CONTENT),
                                 RequestBody.syntax(body.getContentType()))
                         .toList();
-        var all = new ArrayList<VmSpec>();
-        for (int k = 0; k < specs.all().size(); k++) {
-            var spec = specs.all().get(k);
-            all.add(
-                    SpecFields.names().stream().allMatch(objects.get(k)::has)
-                            ? hardware.forCopy(spec)
+        var resolved = new ArrayList<VmSpec>();
+        for (int i = 0; i < parsed.specs().size(); i++) {
+            var spec = parsed.specs().get(i);
+            resolved.add(
+                    SpecFields.names().stream().allMatch(objects.get(i)::has)
+                            ? hardwareResolver.forCopy(spec)
                             : spec);
         }
-        return new Specs(all, specs.several());
+        return new Specs(resolved, parsed.isBatch());
     }
 
     /** Whether one of the specifications in the body has a value for that field. */
-    static boolean names(HttpEntity.Strict body, String field) {
-        return SpecParser.objects(
-                        RequestBody.text(body, A_SPEC), RequestBody.syntax(body.getContentType()))
+    static boolean hasField(HttpEntity.Strict body, String field) {
+        return SpecParser.vmObjects(
+                        RequestBody.text(body, EXPECTED_CONTENT), RequestBody.syntax(body.getContentType()))
                 .anyMatch(node -> node.hasNonNull(field));
     }
 }

@@ -1,8 +1,9 @@
 package dev.belay.feature.vm;
 
+import dev.belay.model.WireName;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.http.Json;
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import dev.belay.model.VmSpec;
 import dev.belay.spec.SpecFields;
 import java.util.ArrayList;
@@ -16,72 +17,72 @@ final class SpecDifferences {
 
     /**
      * @param field as in a specification
-     * @param is what the VM has; null: nothing
-     * @param wished what the specification says; null: nothing
+     * @param actual what the VM has; null: nothing
+     * @param requested what the specification says; null: nothing
      */
-    record Difference(String field, JsonNode is, JsonNode wished) {
-        String told() {
-            return "%s is %s (requested: %s)".formatted(field, text(is), text(wished));
+    record Difference(String field, @WireName("is") JsonNode actual, @WireName("wished") JsonNode requested) {
+        String describe() {
+            return "%s is %s (requested: %s)".formatted(field, format(actual), format(requested));
         }
 
-        private static String text(JsonNode value) {
+        private static String format(JsonNode value) {
             return value.isNull()
                     ? "not set"
-                    : Fields.shown(value.isValueNode() ? value.asText() : value.toString(), 200);
+                    : FieldReader.toDisplayText(value.isValueNode() ? value.asText() : value.toString(), 200);
         }
     }
 
-    static List<Difference> between(VmSpec vm, VmSpec wish) {
-        var found = new ArrayList<Difference>();
-        compare("", SpecFields.of(vm), SpecFields.of(settled(wish, vm)), found);
-        return found;
+    static List<Difference> between(VmSpec existing, VmSpec requested) {
+        var differences = new ArrayList<Difference>();
+        compare("", SpecFields.of(existing), SpecFields.of(fillDefaults(requested, existing)), differences);
+        return differences;
     }
 
     /** Takes what the specification leaves open from the VM: it was chosen when that was made. */
-    private static VmSpec settled(VmSpec requested, VmSpec vm) {
-        var wish =
-                requested.withSettled(requested.hardware().settled(vm.hardware(), vm.hardware()));
-        var made = vm.disks();
-        return NewHardware.withDevicesOf(wish, vm)
-                .withScreen(wish.screen().or(vm::screen))
-                .withDefaultVapicOf(vm)
-                .withDefaultRefresh(vm.cloudNetwork().refreshNetwork())
+    private static VmSpec fillDefaults(VmSpec requested, VmSpec existing) {
+        var resolved =
+                requested.withResolvedHardware(requested.hardware().resolve(existing.hardware(), existing.hardware()));
+        var existingDisks = existing.disks();
+        return HardwareResolver.withDevicesOf(resolved, existing)
+                .withScreen(resolved.screen().or(existing::screen))
+                .withDefaultVapicOf(existing)
+                .withDefaultNetworkRefresh(existing.cloudNetwork().refreshNetwork())
                 .withDisks(
-                        IntStream.range(0, wish.disks().size())
-                                .mapToObj(k -> {
-                                    var disk = wish.disks().get(k);
-                                    return disk.format().isEmpty() && k < made.size()
-                                            ? disk.withFormat(made.get(k).format())
+                        IntStream.range(0, resolved.disks().size())
+                                .mapToObj(i -> {
+                                    var disk = resolved.disks().get(i);
+                                    return disk.format().isEmpty() && i < existingDisks.size()
+                                            ? disk.withFormat(existingDisks.get(i).format())
                                             : disk;
                                 })
                                 .toList());
     }
 
     private static void compare(
-            String field, JsonNode is, JsonNode wished, List<Difference> found) {
-        if (is.equals(wished)) {
+            String field, JsonNode actual, JsonNode requested, List<Difference> differences) {
+        if (actual.equals(requested)) {
             return;
         }
-        if (is.isObject() && wished.isObject()) {
+        if (actual.isObject() && requested.isObject()) {
             var names = new LinkedHashSet<String>();
-            is.fieldNames().forEachRemaining(names::add);
-            wished.fieldNames().forEachRemaining(names::add);
+            actual.fieldNames().forEachRemaining(names::add);
+            requested.fieldNames().forEachRemaining(names::add);
             names.forEach(name ->
                     compare(
                             field.isEmpty() ? name : field + "." + name,
-                            is.path(name),
-                            wished.path(name),
-                            found));
-        } else if (is.isArray() && wished.isArray() && !isOfWords(is) && !isOfWords(wished)) {
-            for (int i = 0; i < Math.max(is.size(), wished.size()); i++) {
-                compare("%s[%d]".formatted(field, i), is.path(i), wished.path(i), found);
+                            actual.path(name),
+                            requested.path(name),
+                            differences));
+        } else if (actual.isArray() && requested.isArray() && !isStringArray(actual) && !isStringArray(requested)) {
+            for (int i = 0; i < Math.max(actual.size(), requested.size()); i++) {
+                compare("%s[%d]".formatted(field, i), actual.path(i), requested.path(i), differences);
             }
         } else {
-            found.add(new Difference(field, orNull(is), orNull(wished)));
+            differences.add(new Difference(field, orNull(actual), orNull(requested)));
         }
     }
 
-    private static boolean isOfWords(JsonNode list) {
+    private static boolean isStringArray(JsonNode list) {
         return list.path(0).isTextual();
     }
 

@@ -2,23 +2,23 @@ package dev.belay.feature.vm;
 
 import dev.belay.http.Handlers;
 import dev.belay.decision.DiskJob;
-import dev.belay.decision.vm.fit.DiskHolds;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.fit.DiskJobConflicts;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
-import dev.belay.http.Carrier;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.job.Progress;
-import dev.belay.job.ProgressLines;
+import dev.belay.job.ProgressLine;
+import dev.belay.job.ProgressChannel;
 import dev.belay.model.RunRight;
 import dev.belay.os.Failures;
-import dev.belay.server.ServerDesk;
+import dev.belay.server.ServerQueryHandler;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeoutException;
@@ -28,7 +28,7 @@ import org.apache.pekko.stream.javadsl.Source;
 
 /** {@code /vms/{name}/verify}: compares a running VM's disk copies, and streams the progress. */
 record VerifyResource(ApiContext api) implements Resource {
-    private static final int SINCE = 3;
+    private static final int MIN_CLUSTER_VERSION = 3;
 
     @Override
     public void register(RouteTable routes) {
@@ -36,64 +36,64 @@ record VerifyResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse verify(String name, HttpRequest request) {
-        boolean repair = Query.of(request, "repair").flag("repair", true);
-        var vm = VmResource.name(name);
+        boolean repair = QueryParameters.of(request, "repair").flag("repair", true);
+        var vm = VmResource.parseName(name);
         var state = VmResource.find(api, vm);
-        var begun = begin(state, repair);
-        var lines =
-                Carrier.done(
-                        begun,
-                        Carrier.conflict("Check the VM's status: belay vm show %s.".formatted(vm)));
-        return Answers.progress(
-                api.tasks().track("verifyVm", "Verify " + vm, Optional.of(vm), lines));
+        var startReply = startVerification(state, repair);
+        var progress =
+                ReplyAwaiter.getOrThrow(
+                        startReply,
+                        ReplyAwaiter.asConflict("Check the VM's status: belay vm show %s.".formatted(vm)));
+        return Responses.progress(
+                api.tasks().track("verifyVm", "Verify " + vm, Optional.of(vm), progress));
     }
 
-    private Reply<Source<Progress, ?>> begin(VmState.Present vm, boolean repair) {
+    private Reply<Source<ProgressLine, ?>> startVerification(VmState.Present vm, boolean repair) {
         var refusal =
                 api.reader()
-                        .versionRefusal(SINCE)
-                        .or(() -> DiskHolds.refusal(vm, api.reader().view()))
+                        .versionRefusal(MIN_CLUSTER_VERSION)
+                        .or(() -> DiskJobConflicts.jobRejectionReason(vm, api.reader().view()))
                         .or(() -> refusal(vm));
         if (refusal.isPresent()) {
             return Reply.conflict(refusal.get());
         }
-        var primary = Rights.right(vm).orElseThrow();
-        var prepared = open(Rights.secondary(vm).orElseThrow(), repair);
-        if (!(prepared instanceof Reply.Done<Source<Progress, ?>>(var peer))) {
-            return prepared;
+        var primary = RunRights.current(vm).orElseThrow();
+        var secondaryReply = startOnServer(RunRights.secondary(vm).orElseThrow(), repair);
+        if (!(secondaryReply instanceof Reply.Done<Source<ProgressLine, ?>>(var secondaryStream))) {
+            return secondaryReply;
         }
-        var hold = new DiskHold(api.reader(), api.entities());
-        return joined(peer, hold.after(open(primary, repair), DiskJob.Kind.VERIFICATION, primary));
+        var jobRecorder = new DiskJobRecorder(api.reader(), api.entities());
+        return mergeStreams(secondaryStream, jobRecorder.recordIfStarted(startOnServer(primary, repair), DiskJob.Kind.VERIFICATION, primary));
     }
 
     /** The peer's stream is empty, but stays open until somebody reads it. */
-    private static Reply<Source<Progress, ?>> joined(
-            Source<Progress, ?> peer, Reply<Source<Progress, ?>> begun) {
-        return begun.map(lines -> lines.merge(peer));
+    private static Reply<Source<ProgressLine, ?>> mergeStreams(
+            Source<ProgressLine, ?> secondaryStream, Reply<Source<ProgressLine, ?>> startReply) {
+        return startReply.map(progress -> progress.merge(secondaryStream));
     }
 
-    private Reply<Source<Progress, ?>> open(RunRight replica, boolean repair) {
-        var opened =
+    private Reply<Source<ProgressLine, ?>> startOnServer(RunRight runRight, boolean repair) {
+        var pendingReply =
                 api.servers()
                         .open(
-                                replica.server(),
-                                replyTo -> new ServerDesk.VerifyDisks(replica, repair, replyTo));
-        var reply = namingTheServer(replica, Handlers.withTimeout(opened, api.limits().patience()));
-        return reply.map(ProgressLines::decode);
+                                runRight.server(),
+                                replyTo -> new ServerQueryHandler.VerifyDisks(runRight, repair, replyTo));
+        var reply = awaitServerReply(runRight, Handlers.withTimeout(pendingReply, api.limits().requestTimeout()));
+        return reply.map(ProgressChannel::decode);
     }
 
     /** The usual message for a timeout would point to the quorum. */
-    static <T> T namingTheServer(RunRight replica, CompletionStage<T> answer) {
-        var silent =
+    static <T> T awaitServerReply(RunRight runRight, CompletionStage<T> reply) {
+        var timeoutProblem =
                 new Problem(
                         Problem.Code.NOT_ANSWERING,
                         "Server %s, which has a copy of the disks of VM '%s', did not respond."
-                                .formatted(replica.server(), replica.vm()),
+                                .formatted(runRight.server(), runRight.vm()),
                         "Check it with 'belay server list', and try again when the VM is protected.");
         try {
-            return Handlers.await(answer);
+            return Handlers.await(reply);
         } catch (RuntimeException e) {
-            throw Failures.unwrap(e) instanceof TimeoutException ? new ProblemException(silent) : e;
+            throw Failures.unwrap(e) instanceof TimeoutException ? new ProblemException(timeoutProblem) : e;
         }
     }
 
@@ -103,12 +103,12 @@ record VerifyResource(ApiContext api) implements Resource {
             return Optional.of(
                     "VM '%s' has no mirrored disks to verify".formatted(vm.spec().name()));
         }
-        boolean hasTwo =
+        boolean hasTwoSyncedCopies =
                 state instanceof VmState.Lockstep
                         || (state instanceof VmState.Running
                                 && vm.mirror().isPresent()
-                                && vm.lender().isEmpty());
-        return hasTwo
+                                && vm.diskLender().isEmpty());
+        return hasTwoSyncedCopies
                 ? Optional.empty()
                 : Optional.of(
                         "VM '%s' must be running, with both disk copies in sync, to be verified"

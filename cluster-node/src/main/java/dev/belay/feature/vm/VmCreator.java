@@ -11,20 +11,20 @@ import java.util.List;
 
 /** Lets other features create stopped VMs, with the same checks as the API's own route. */
 public final class VmCreator {
-    private final VmCreation creation;
+    private final VmCreationHandler creationHandler;
 
     public VmCreator(ApiContext api, Caller caller) {
-        this.creation = new VmResource(api, caller).creation();
+        this.creationHandler = new VmResource(api, caller).creationHandler();
     }
 
     /** Fails with a problem if the VMs could not be created now. */
     public void check(List<VmSpec> specs) {
-        creation.planAll(specs);
+        creationHandler.planAll(specs);
     }
 
     /** Creates all or none, and returns the warnings for each. */
     public List<List<String>> create(List<VmSpec> specs) {
-        var views = creation.createStopped(specs);
+        var views = creationHandler.createStopped(specs);
         return views.stream().map(VmView::warnings).toList();
     }
 
@@ -32,24 +32,24 @@ public final class VmCreator {
      * Fails with a problem if the VM conflicts with another one or with a limit. Asks no server.
      */
     public void refuseConflicts(VmSpec spec) {
-        creation.refuseTooMany(List.of(spec));
-        creation.refuseConflicts(spec, List.of());
+        creationHandler.enforceVmLimit(List.of(spec));
+        creationHandler.refuseConflicts(spec, List.of());
     }
 
     /**
      * Returns the disks of deleted VMs with this name whose files still exist, the latest first.
      */
-    public VmInput.Left orphanedDisks(VmName vm) {
-        var files = Handlers.start(creation.queries()::diskFiles);
-        var state = creation.earlier(vm);
-        if (state instanceof VmState.Present namesake) {
-            state = new VmState.Absent(namesake.vm().epoch(), namesake.vm().past().kept());
+    public VmInput.AvailableDisks orphanedDisks(VmName vm) {
+        var pendingFiles = Handlers.start(creationHandler.queries()::diskFiles);
+        var state = creationHandler.requireCurrentState(vm);
+        if (state instanceof VmState.Present existing) {
+            state = new VmState.Absent(existing.vm().epoch(), existing.vm().diskHistory().orphanedDisks());
         }
-        return OldDisks.left(vm, state, Handlers.await(files));
+        return DiskReuse.findAvailable(vm, state, Handlers.await(pendingFiles));
     }
 
     /** Sends a request that the caller has checked. */
     public VmState request(VmName vm, VmInput.Request request) {
-        return creation.requests().carry(vm, request);
+        return creationHandler.sender().send(vm, request);
     }
 }

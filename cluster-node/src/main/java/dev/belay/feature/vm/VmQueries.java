@@ -3,9 +3,9 @@ package dev.belay.feature.vm;
 import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
-import dev.belay.decision.cluster.Outlook;
-import dev.belay.decision.cluster.Transfer;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.cluster.ProgressEstimates;
+import dev.belay.decision.cluster.TransferProgress;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.entity.Reply;
@@ -16,11 +16,11 @@ import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
-import dev.belay.replica.Fitness;
-import dev.belay.replica.GuestDoor;
-import dev.belay.replica.LockstepFigures;
+import dev.belay.replica.EligibilityReport;
+import dev.belay.replica.GuestEndpoint;
+import dev.belay.replica.LockstepStatistics;
 import dev.belay.server.GuestStreams;
-import dev.belay.server.ServerDesk;
+import dev.belay.server.ServerQueryHandler;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
@@ -35,18 +35,18 @@ import java.util.stream.Collectors;
 /** What only the servers know about VMs. The queries block, and each has a timeout. */
 public record VmQueries(ClusterReader reader, ServerQueries servers) {
     /** The first cluster version whose servers report guest clocks and open streams to guests. */
-    private static final int GUEST_ACCESS_SINCE = 2;
+    private static final int GUEST_ACCESS_MIN_CLUSTER_VERSION = 2;
 
-    private static final int TRANSFERS_SINCE = 4;
+    private static final int TRANSFERS_MIN_CLUSTER_VERSION = 4;
 
     /** Figures only add to an answer, so it does not wait long for them. */
-    private static final Duration FIGURES_TIMEOUT = Duration.ofMillis(500);
+    private static final Duration STATISTICS_TIMEOUT = Duration.ofMillis(500);
 
     private static final Duration CONSOLE_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration REMOVE_TIMEOUT = Duration.ofSeconds(8);
-    static final Fitness SILENT =
-            new Fitness(
-                    List.of("no response within %d s".formatted(ServerQueries.TIMEOUT.toSeconds())),
+    static final EligibilityReport NO_RESPONSE =
+            new EligibilityReport(
+                    List.of("no response within %d s".formatted(ServerQueries.DEFAULT_TIMEOUT.toSeconds())),
                     List.of(),
                     Map.of());
 
@@ -55,43 +55,43 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
     }
 
     /** Returns what each reachable server has against a specification. */
-    Map<ServerName, Fitness> check(VmSpec spec) {
-        var asked = servers.reachable();
-        var answers =
+    Map<ServerName, EligibilityReport> checkEligibility(VmSpec spec) {
+        var reachableServers = servers.reachableServers();
+        var replies =
                 Handlers.await(
-                        servers.<Fitness>askEach(
-                                asked,
-                                replyTo -> new ServerDesk.Check(spec, replyTo),
-                                ServerQueries.TIMEOUT));
-        return asked.stream()
+                        servers.<EligibilityReport>askEach(
+                                reachableServers,
+                                replyTo -> new ServerQueryHandler.CheckEligibility(spec, replyTo),
+                                ServerQueries.DEFAULT_TIMEOUT));
+        return reachableServers.stream()
                 .collect(
                         Collectors.toMap(
-                                server -> server, server -> answers.getOrDefault(server, SILENT)));
+                                server -> server, server -> replies.getOrDefault(server, NO_RESPONSE)));
     }
 
     /** Returns the files of mirrored disks on each server that answers. */
     Map<ServerName, List<DiskFile>> diskFiles() {
-        var answers = Handlers.await(servers.askAll(ServerDesk.ListDisks::new));
-        return answers.entrySet().stream()
-                .collect(Collectors.toMap(Map.Entry::getKey, answer -> answer.getValue().files()));
+        var replies = Handlers.await(servers.askAll(ServerQueryHandler.ListDisks::new));
+        return replies.entrySet().stream()
+                .collect(Collectors.toMap(Map.Entry::getKey, reply -> reply.getValue().files()));
     }
 
     /** Returns why the server kept the file; empty: it is gone. */
-    Optional<String> remove(ServerName server, DiskFile file) {
+    Optional<String> removeDiskFile(ServerName server, DiskFile file) {
         return Handlers.await(
-                        servers.<ServerDesk.DiskRemoved>ask(
+                        servers.<ServerQueryHandler.RemovalResult>ask(
                                 server,
-                                replyTo -> new ServerDesk.RemoveDisk(file, replyTo),
+                                replyTo -> new ServerQueryHandler.RemoveDisk(file, replyTo),
                                 REMOVE_TIMEOUT))
                 .refusal();
     }
 
     /** Returns what lockstep costs the VM; empty if it is not in lockstep. */
-    Optional<LockstepFigures> lockstep(Present vm) {
-        var answer =
-                this.<ServerDesk.Measured>askPrimary(
-                        vm, replyTo -> new ServerDesk.Measure(vm.vm().spec().name(), replyTo));
-        return answer.flatMap(ServerDesk.Measured::figures);
+    Optional<LockstepStatistics> lockstepStatistics(Present vm) {
+        var reply =
+                this.<ServerQueryHandler.LockstepStatisticsResponse>askLockstepPrimary(
+                        vm, replyTo -> new ServerQueryHandler.GetLockstepStatistics(vm.vm().spec().name(), replyTo));
+        return reply.flatMap(ServerQueryHandler.LockstepStatisticsResponse::statistics);
     }
 
     /**
@@ -99,79 +99,79 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
      */
     Optional<Duration> clockLag(Present vm) {
         var spec = vm.vm().spec();
-        if (!spec.guestAgent() || reader.versionRefusal(GUEST_ACCESS_SINCE).isPresent()) {
+        if (!spec.guestAgent() || reader.versionRefusal(GUEST_ACCESS_MIN_CLUSTER_VERSION).isPresent()) {
             return Optional.empty();
         }
-        var answer =
-                this.<ServerDesk.ClockTold>askPrimary(
-                        vm, replyTo -> new ServerDesk.AskClock(spec.name(), replyTo));
-        return answer.flatMap(ServerDesk.ClockTold::lag);
+        var reply =
+                this.<ServerQueryHandler.ClockLagResponse>askLockstepPrimary(
+                        vm, replyTo -> new ServerQueryHandler.GetClockLag(spec.name(), replyTo));
+        return reply.flatMap(ServerQueryHandler.ClockLagResponse::lag);
     }
 
-    private <A> Optional<A> askPrimary(Present vm, ServerQueries.Question<A> question) {
+    private <A> Optional<A> askLockstepPrimary(Present vm, ServerQueries.Query<A> query) {
         List<ServerName> primary =
-                vm instanceof VmState.Lockstep pair ? List.of(pair.primary().server()) : List.of();
-        var answers = Handlers.await(servers.askEach(primary, question, FIGURES_TIMEOUT));
-        return answers.values().stream().findFirst();
+                vm instanceof VmState.Lockstep lockstep ? List.of(lockstep.primary().server()) : List.of();
+        var replies = Handlers.await(servers.askEach(primary, query, STATISTICS_TIMEOUT));
+        return replies.values().stream().findFirst();
     }
 
     /** Returns the servers' estimates for those of the VMs that are starting or syncing. */
-    Outlook outlook(Collection<Present> vms) {
-        var answers =
+    ProgressEstimates progressEstimates(Collection<Present> vms) {
+        var replies =
                 Handlers.await(
                         servers.askEach(
-                                busyServers(vms), ServerDesk.AskOutlook::new, FIGURES_TIMEOUT));
-        return answers.values().stream()
-                .map(ServerDesk.OutlookTold::outlook)
-                .reduce(Outlook.NONE, Outlook::and);
+                                serversStartingOrSyncing(vms), ServerQueryHandler.GetProgressEstimates::new, STATISTICS_TIMEOUT));
+        return replies.values().stream()
+                .map(ServerQueryHandler.ProgressEstimatesResponse::estimates)
+                .reduce(ProgressEstimates.NONE, ProgressEstimates::merge);
     }
 
     /** Returns the progress in bytes of those of the VMs that are starting or syncing. */
-    Map<VmName, Transfer> transfers(Collection<Present> vms) {
-        if (reader.versionRefusal(TRANSFERS_SINCE).isPresent()) {
+    Map<VmName, TransferProgress> transfers(Collection<Present> vms) {
+        if (reader.versionRefusal(TRANSFERS_MIN_CLUSTER_VERSION).isPresent()) {
             return Map.of();
         }
-        var answers =
+        var replies =
                 Handlers.await(
                         servers.askEach(
-                                busyServers(vms), ServerDesk.ListTransfers::new, FIGURES_TIMEOUT));
-        var all = new HashMap<VmName, Transfer>();
-        answers.values().forEach(answer -> all.putAll(answer.transfers()));
-        return all;
+                                serversStartingOrSyncing(vms), ServerQueryHandler.ListTransfers::new, STATISTICS_TIMEOUT));
+        var transfers = new HashMap<VmName, TransferProgress>();
+        replies.values().forEach(reply -> transfers.putAll(reply.transfers()));
+        return transfers;
     }
 
-    private static Set<ServerName> busyServers(Collection<Present> vms) {
+    private static Set<ServerName> serversStartingOrSyncing(Collection<Present> vms) {
         return vms.stream()
-                .filter(vm -> vm instanceof VmState.Starting || vm instanceof VmState.Copying)
-                .flatMap(vm -> Rights.right(vm).stream())
+                .filter(vm -> vm instanceof VmState.Starting || vm instanceof VmState.Syncing)
+                .flatMap(vm -> RunRights.current(vm).stream())
                 .map(RunRight::server)
                 .collect(Collectors.toSet());
     }
 
     /** Reads the console from the server that runs the VM, or else from the last that did. */
     Optional<ConsoleSelection.Console> console(Present vm) {
-        var answers =
+        var replies =
                 Handlers.await(
-                        servers.<ServerDesk.ConsoleRead>askEach(
-                                servers.reachable(),
+                        servers.<ServerQueryHandler.ConsoleRead>askEach(
+                                servers.reachableServers(),
                                 replyTo ->
-                                        new ServerDesk.ReadConsole(vm.vm().spec().name(), replyTo),
+                                        new ServerQueryHandler.ReadConsole(vm.vm().spec().name(), replyTo),
                                 CONSOLE_TIMEOUT));
         var logs = new HashMap<ServerName, ConsoleLog>();
-        answers.forEach((server, answer) -> answer.log().ifPresent(log -> logs.put(server, log)));
-        return ConsoleSelection.newest(logs, Rights.right(vm).map(RunRight::server));
+        replies.forEach((server, reply) -> reply.log().ifPresent(log -> logs.put(server, log)));
+        return ConsoleSelection.newest(logs, RunRights.current(vm).map(RunRight::server));
     }
 
     /** Opens a stream to the guest, on whichever server runs it. */
-    public CompletionStage<Reply<GuestStreams>> open(Present vm, GuestDoor door) {
+    public CompletionStage<Reply<GuestStreams>> open(Present vm, GuestEndpoint endpoint) {
         var name = vm.vm().spec().name();
-        var right =
-                Rights.right(vm)
-                        .filter(held ->
+        var runRight =
+                RunRights.current(vm)
+                        .filter(candidate ->
                                 reader.nodes().stream()
-                                        .anyMatch(node -> node.name().equals(held.server())));
+                                        .anyMatch(node -> node.name().equals(candidate.server())));
         var refusal =
-                reader.versionRefusal(GUEST_ACCESS_SINCE)
+                reader.versionRefusal(GUEST_ACCESS_MIN_CLUSTER_VERSION)
                         .or(() ->
                                 vm.vm()
                                         .spec()
@@ -179,18 +179,18 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                                         .map(_ ->
                                                 "libvirt has the screen, console and guest agent of VM '%s'; use virt-manager or virsh on its server"
                                                         .formatted(name)));
-        return refusal.isPresent() || right.isEmpty()
+        return refusal.isPresent() || runRight.isEmpty()
                 ? CompletableFuture.completedFuture(
                         Reply.conflict(refusal.orElse("VM '%s' is not running".formatted(name))))
                 : servers.open(
-                        right.get().server(),
-                        replyTo -> new ServerDesk.OpenGuest(name, door, replyTo),
-                        door == GuestDoor.FILES
-                                ? vm.vm().spec().system().freezeTimeout()
+                        runRight.get().server(),
+                        replyTo -> new ServerQueryHandler.OpenGuestEndpoint(name, endpoint, replyTo),
+                        endpoint == GuestEndpoint.FILES
+                                ? vm.vm().spec().guestOs().freezeTimeout()
                                 : Duration.ZERO);
     }
 
-    Map<ServerName, ServerDesk.StorageTold> storage(VmName vm) {
-        return Handlers.await(servers.askAll(replyTo -> new ServerDesk.AskStorage(vm, replyTo)));
+    Map<ServerName, ServerQueryHandler.StorageStatusResponse> storageStatus(VmName vm) {
+        return Handlers.await(servers.askAll(replyTo -> new ServerQueryHandler.GetStorageStatus(vm, replyTo)));
     }
 }

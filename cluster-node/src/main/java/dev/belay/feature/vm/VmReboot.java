@@ -1,9 +1,9 @@
 package dev.belay.feature.vm;
 
 import dev.belay.http.Handlers;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.vm.fit.DiskHolds;
+import dev.belay.decision.vm.fit.DiskJobConflicts;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
@@ -14,42 +14,42 @@ import java.util.function.Supplier;
  * Stops a VM and starts it again. Both requests are stored before the answer, so nobody has to wait
  * for the guest.
  */
-record VmReboot(VmName vm, VmCreation.Requests requests, Supplier<VmState.Present> current) {
-    private static final int POLLS = 100;
-    private static final long POLL_MILLIS = 100;
+record VmReboot(VmName vm, VmCreationHandler.RequestSender sender, Supplier<VmState.Present> currentState) {
+    private static final int MAX_POLLS = 100;
+    private static final long POLL_INTERVAL_MILLIS = 100;
 
     VmState run(boolean kill) {
-        if (current.get() instanceof VmState.Stopped) {
+        if (currentState.get() instanceof VmState.Stopped) {
             throw new ProblemException(
                     Problem.Code.CONFLICT,
-                    "VM '%s' is stopped.%s".formatted(vm, VmResource.UNCHANGED),
+                    "VM '%s' is stopped.%s".formatted(vm, VmResource.NOTHING_CHANGED),
                     "Start it: belay vm start " + vm);
         }
-        return start(requests.carry(vm, new VmInput.Stop(kill)));
+        return startWhenStopping(sender.send(vm, new VmInput.Stop(kill)));
     }
 
     /**
      * A second copy ends before the guest is asked to stop. A start until then would cancel the
      * stop.
      */
-    private VmState start(VmState state) {
-        for (int poll = 0; poll < POLLS && !isStopping(state); poll++) {
-            Handlers.idle(() -> Waiting.millis(POLL_MILLIS));
+    private VmState startWhenStopping(VmState state) {
+        for (int poll = 0; poll < MAX_POLLS && !isStopping(state); poll++) {
+            Handlers.withPermitReleased(() -> Await.sleepMillis(POLL_INTERVAL_MILLIS));
             try {
-                state = current.get();
+                state = currentState.get();
             } catch (RuntimeException _) {
                 // The stop is stored, so the start must still be sent.
             }
         }
-        var started = requests.carry(vm, new VmInput.Start());
+        var stateAfterStart = sender.send(vm, new VmInput.Start());
         if (isStopping(state)) {
-            return started;
+            return stateAfterStart;
         }
-        if (state instanceof VmState.Present held && !held.vm().jobs().isEmpty()) {
+        if (state instanceof VmState.Present present && !present.vm().jobs().isEmpty()) {
             throw new ProblemException(
                     Problem.Code.CONFLICT,
                     "The reboot was canceled, because it would end %s."
-                            .formatted(DiskHolds.titles(held.vm())),
+                            .formatted(DiskJobConflicts.describeJobs(present.vm())),
                     "Wait for it or cancel it (belay tasks), or reboot from inside the guest.");
         }
         throw new ProblemException(

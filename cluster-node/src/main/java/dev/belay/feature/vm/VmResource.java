@@ -7,25 +7,25 @@ import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.Role;
-import dev.belay.decision.vm.fit.DiskHolds;
+import dev.belay.decision.vm.fit.DiskJobConflicts;
 import dev.belay.decision.vm.fit.ResourceConflicts;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.entity.Reply;
-import dev.belay.http.Answers;
+import dev.belay.http.Responses;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Carrier;
-import dev.belay.http.Faults;
+import dev.belay.http.ReplyAwaiter;
+import dev.belay.http.ExceptionMapper;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
-import dev.belay.http.Query;
+import dev.belay.http.QueryParameters;
 import dev.belay.http.RouteTable;
-import dev.belay.input.Choice;
+import dev.belay.input.EnumChoice;
 import dev.belay.input.PlainText;
-import dev.belay.model.Desired;
+import dev.belay.model.DesiredState;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -45,21 +45,21 @@ import org.apache.pekko.http.javadsl.model.headers.RawHeader;
  * it does not know.
  */
 public final class VmResource {
-    public static final String UNCHANGED = " Nothing was changed.";
-    private static final String WHICH_SERVER =
+    public static final String NOTHING_CHANGED = " Nothing was changed.";
+    private static final String TARGET_SERVER_HINT =
             "Specify the target server. List servers: belay server list, or GET /api/v1/servers.";
-    private static final String EXISTING = "List VMs: belay vm list, or GET /api/v1/vms.";
+    private static final String LIST_VMS_HINT = "List VMs: belay vm list, or GET /api/v1/vms.";
 
-    private static final int LINES = 100;
-    private static final int MOST_LINES = 10_000;
+    private static final int DEFAULT_CONSOLE_LINES = 100;
+    private static final int MAX_CONSOLE_LINES = 10_000;
 
     private final ClusterReader reader;
     private final EntityRequests entities;
     private final VmQueries queries;
     private final Caller caller;
-    private final Carrier carrier;
-    private final VmCreation creation;
-    private final VmChange changes;
+    private final ReplyAwaiter replyAwaiter;
+    private final VmCreationHandler creationHandler;
+    private final VmChangeHandler changeHandler;
 
     /**
      * @param caller whose requests it carries
@@ -69,46 +69,46 @@ public final class VmResource {
         this.entities = api.entities();
         this.queries = new VmQueries(api.reader(), api.servers());
         this.caller = caller;
-        this.carrier = api.carrier();
-        this.creation =
-                new VmCreation(
+        this.replyAwaiter = api.replyAwaiter();
+        this.creationHandler =
+                new VmCreationHandler(
                         reader,
                         entities,
                         queries,
-                        carrier,
-                        new ServerFit(reader),
-                        api.limits().vms(),
-                        this::carry,
+                        replyAwaiter,
+                        new PlacementValidator(reader),
+                        api.limits().maxVms(),
+                        this::submit,
                         caller);
-        this.changes = new VmChange(creation);
+        this.changeHandler = new VmChangeHandler(creationHandler);
     }
 
-    VmCreation creation() {
-        return creation;
+    VmCreationHandler creationHandler() {
+        return creationHandler;
     }
 
     /** Each request gets an instance for its caller. */
     static void register(ApiContext api, RouteTable routes) {
-        Function<HttpRequest, VmResource> vms = request -> new VmResource(api, Caller.of(request));
-        routes.on("listVms", r -> vms.apply(r).list(r));
-        routes.on("createVm", r -> vms.apply(r).creation.create(r));
-        routes.on("changeNamedVm", r -> vms.apply(r).change(r));
-        routes.onNamed("showVm", (vm, r) -> vms.apply(r).show(vm, r));
-        routes.onNamed("changeVm", (vm, r) -> vms.apply(r).change(vm, r));
-        routes.onNamed("adjustVm", (vm, r) -> vms.apply(r).adjust(vm, r));
-        routes.onNamed("deleteVm", (vm, r) -> vms.apply(r).delete(vm, r));
-        routes.onNamed("startVm", (vm, r) -> vms.apply(r).start(vm, r));
-        routes.onNamed("stopVm", (vm, r) -> vms.apply(r).stop(vm, r));
-        routes.onNamed("protectVm", (vm, r) -> vms.apply(r).protect(vm, r));
-        routes.onNamed("rebootVm", (vm, r) -> vms.apply(r).reboot(vm, r));
-        routes.onNamed("switchOverVm", (vm, r) -> vms.apply(r).switchover(vm, r));
-        routes.onNamed("moveVm", (vm, r) -> vms.apply(r).move(vm, r));
+        Function<HttpRequest, VmResource> resourceFor = request -> new VmResource(api, Caller.of(request));
+        routes.on("listVms", request -> resourceFor.apply(request).list(request));
+        routes.on("createVm", request -> resourceFor.apply(request).creationHandler.create(request));
+        routes.on("changeNamedVm", request -> resourceFor.apply(request).change(request));
+        routes.onNamed("showVm", (vm, request) -> resourceFor.apply(request).show(vm, request));
+        routes.onNamed("changeVm", (vm, request) -> resourceFor.apply(request).change(vm, request));
+        routes.onNamed("adjustVm", (vm, request) -> resourceFor.apply(request).patch(vm, request));
+        routes.onNamed("deleteVm", (vm, request) -> resourceFor.apply(request).delete(vm, request));
+        routes.onNamed("startVm", (vm, request) -> resourceFor.apply(request).start(vm, request));
+        routes.onNamed("stopVm", (vm, request) -> resourceFor.apply(request).stop(vm, request));
+        routes.onNamed("protectVm", (vm, request) -> resourceFor.apply(request).setProtectionLevel(vm, request));
+        routes.onNamed("rebootVm", (vm, request) -> resourceFor.apply(request).reboot(vm, request));
+        routes.onNamed("switchOverVm", (vm, request) -> resourceFor.apply(request).switchover(vm, request));
+        routes.onNamed("moveVm", (vm, request) -> resourceFor.apply(request).migrate(vm, request));
         routes.onNamed(
-                "insertMedium", (vm, r) -> vms.apply(r).insert(vm, RouteTable.lastSegment(r), r));
+                "insertMedium", (vm, request) -> resourceFor.apply(request).insertIso(vm, RouteTable.lastSegment(request), request));
         routes.onNamed(
-                "ejectMedium", (vm, r) -> vms.apply(r).eject(vm, RouteTable.lastSegment(r), r));
-        routes.onNamed("readConsole", (vm, r) -> vms.apply(r).console(vm, r));
-        routes.onNamed("listFailovers", (vm, r) -> vms.apply(r).failovers(vm, r));
+                "ejectMedium", (vm, request) -> resourceFor.apply(request).ejectIso(vm, RouteTable.lastSegment(request), request));
+        routes.onNamed("readConsole", (vm, request) -> resourceFor.apply(request).readConsole(vm, request));
+        routes.onNamed("listFailovers", (vm, request) -> resourceFor.apply(request).listFailovers(vm, request));
     }
 
     /**
@@ -116,155 +116,155 @@ public final class VmResource {
      * before.
      */
     public static Present find(ApiContext api, VmName vm) {
-        return new VmResource(api, Caller.ROOT).present(vm);
+        return new VmResource(api, Caller.ROOT).requireVm(vm);
     }
 
     private HttpResponse list(HttpRequest request) {
-        Query.of(request);
+        QueryParameters.of(request);
         var vms =
                 reader.vms().stream()
-                        .filter(vm -> caller.mayAskFor(vm.vm().spec().name()))
+                        .filter(vm -> caller.canAccess(vm.vm().spec().name()))
                         .toList();
-        var pending = Handlers.start(() -> queries.transfers(vms));
-        var outlook = queries.outlook(vms);
-        var transfers = Handlers.await(pending);
-        var view = reader.view().with(outlook);
-        return Answers.json(
+        var pendingTransfers = Handlers.start(() -> queries.transfers(vms));
+        var progress = queries.progressEstimates(vms);
+        var transfers = Handlers.await(pendingTransfers);
+        var view = reader.view().with(progress);
+        return Responses.json(
                 200,
                 vms.stream().map(vm -> VmView.of(vm, view).withTransferFrom(transfers)).toList(),
-                Answers.current(reader.isCurrent()));
+                Responses.currentHeader(reader.isCurrent()));
     }
 
     private HttpResponse show(String name, HttpRequest request) {
-        Query.of(request);
-        var vm = existing(name(name));
-        var view = measured(vm.state(), vm.current());
-        return Answers.json(200, view, Answers.current(vm.current()));
+        QueryParameters.of(request);
+        var vm = lookUpExisting(parseName(name));
+        var view = detailedView(vm.state(), vm.current());
+        return Responses.json(200, view, Responses.currentHeader(vm.current()));
     }
 
     /** A VM with what only its servers know. */
-    private VmView measured(Present vm, boolean current) {
-        var figures = Handlers.start(() -> queries.lockstep(vm));
+    private VmView detailedView(Present vm, boolean isCurrent) {
+        var statistics = Handlers.start(() -> queries.lockstepStatistics(vm));
         var transfers = Handlers.start(() -> queries.transfers(List.of(vm)));
-        var lag = Handlers.start(() -> queries.clockLag(vm));
-        var outlook = queries.outlook(List.of(vm));
+        var clockLag = Handlers.start(() -> queries.clockLag(vm));
+        var progress = queries.progressEstimates(List.of(vm));
         var view =
                 VmView.of(
                                 vm,
-                                reader.view().with(outlook),
-                                Handlers.await(figures),
-                                Optional.of(current))
+                                reader.view().with(progress),
+                                Handlers.await(statistics),
+                                Optional.of(isCurrent))
                         .withTransferFrom(Handlers.await(transfers));
         view = view.primary().flatMap(reader::report).map(view::withProblemsFrom).orElse(view);
-        return Handlers.await(lag).map(view::withClockLag).orElse(view);
+        return Handlers.await(clockLag).map(view::withClockLag).orElse(view);
     }
 
-    private HttpResponse failovers(String name, HttpRequest request) {
-        Query.of(request);
-        var vm = existing(name(name));
-        return Answers.json(200, FailoverView.all(vm.state().vm()), Answers.current(vm.current()));
+    private HttpResponse listFailovers(String name, HttpRequest request) {
+        QueryParameters.of(request);
+        var vm = lookUpExisting(parseName(name));
+        return Responses.json(200, FailoverView.listFor(vm.state().vm()), Responses.currentHeader(vm.current()));
     }
 
     /**
      * Answers with the last lines of the console, fit for a terminal. If no server has any, the
      * answer is empty and names no server.
      */
-    private HttpResponse console(String name, HttpRequest request) {
-        int lines = (int) Query.of(request, "lines").number("lines", 1, MOST_LINES).orElse(LINES);
-        var vm = existing(name(name));
-        var found = queries.console(vm.state());
-        return found.map(console ->
-                        Answers.text(
+    private HttpResponse readConsole(String name, HttpRequest request) {
+        int lines = (int) QueryParameters.of(request, "lines").number("lines", 1, MAX_CONSOLE_LINES).orElse(DEFAULT_CONSOLE_LINES);
+        var vm = lookUpExisting(parseName(name));
+        var newestLog = queries.console(vm.state());
+        return newestLog.map(console ->
+                        Responses.text(
                                 PlainText.lastLines(console.text(), lines),
                                 RawHeader.create("Belay-Server", console.server().value())))
-                .orElseGet(() -> Answers.text(""));
+                .orElseGet(() -> Responses.text(""));
     }
 
     /** Changes the VM that the specification names to what it says. */
     private HttpResponse change(HttpRequest request) {
-        Query.of(request);
-        var wish = VmChange.read(request);
-        return change(wish.spec().name(), wish::of);
+        QueryParameters.of(request);
+        var update = VmChangeHandler.read(request);
+        return change(update.spec().name(), update::applyTo);
     }
 
     private HttpResponse change(String name, HttpRequest request) {
-        Query.of(request);
-        var vm = name(name);
-        return change(vm, VmChange.read(vm, request)::of);
+        QueryParameters.of(request);
+        var vm = parseName(name);
+        return change(vm, VmChangeHandler.read(vm, request)::applyTo);
     }
 
     /** Changes only what the body names. */
-    private HttpResponse adjust(String name, HttpRequest request) {
-        Query.of(request);
-        return change(name(name), SpecPatch.read((HttpEntity.Strict) request.entity())::applyTo);
+    private HttpResponse patch(String name, HttpRequest request) {
+        QueryParameters.of(request);
+        return change(parseName(name), SpecPatch.read((HttpEntity.Strict) request.entity())::applyTo);
     }
 
     /** Puts a medium into one of its CD drives, also while it runs. */
-    private HttpResponse insert(String name, String drive, HttpRequest request) {
-        Query.of(request);
+    private HttpResponse insertIso(String name, String drive, HttpRequest request) {
+        QueryParameters.of(request);
         return change(
-                name(name), CdromChange.read(drive, (HttpEntity.Strict) request.entity())::in);
+                parseName(name), CdromChange.read(drive, (HttpEntity.Strict) request.entity())::applyTo);
     }
 
-    private HttpResponse eject(String name, String drive, HttpRequest request) {
-        Query.of(request);
-        return change(name(name), new CdromChange(drive, Optional.empty())::in);
+    private HttpResponse ejectIso(String name, String drive, HttpRequest request) {
+        QueryParameters.of(request);
+        return change(parseName(name), new CdromChange(drive, Optional.empty())::applyTo);
     }
 
-    private HttpResponse change(VmName vm, UnaryOperator<VmSpec> wish) {
-        caller.mustBeFor(vm);
-        var there = existing(vm);
-        if (!there.current()) {
-            throw new ProblemException(Faults.notAnswering(new TimeoutException()));
+    private HttpResponse change(VmName vm, UnaryOperator<VmSpec> update) {
+        caller.requireAccess(vm);
+        var lookup = lookUpExisting(vm);
+        if (!lookup.current()) {
+            throw new ProblemException(ExceptionMapper.notResponding(new TimeoutException()));
         }
-        var now = there.state().vm().spec();
-        var wished = ImageResolver.of(reader).in(wish.apply(now), Optional.of(now));
-        caller.mustBeAllowed(wished, Optional.of(now), caller.theirs(reader));
-        return changes.of(there.state(), wished);
+        var currentSpec = lookup.state().vm().spec();
+        var desiredSpec = ImageResolver.of(reader).resolve(update.apply(currentSpec), Optional.of(currentSpec));
+        caller.requirePermitted(desiredSpec, Optional.of(currentSpec), caller.accessibleVms(reader));
+        return changeHandler.apply(lookup.state(), desiredSpec);
     }
 
     private HttpResponse start(String name, HttpRequest request) {
-        var drive = Query.of(request, "bootFrom").text("bootFrom").map(Query::shown);
-        refuseIfDiskIsLent(name(name));
+        var drive = QueryParameters.of(request, "bootFrom").text("bootFrom").map(QueryParameters::toDisplayText);
+        refuseIfDiskIsInUse(parseName(name));
         return change(
                 name,
                 drive.isPresent() ? new VmInput.StartFromCd(drive.get()) : new VmInput.Start());
     }
 
     /** Whoever overtakes this look is stopped by the lock on the disk's file (safety.md 21). */
-    private void refuseIfDiskIsLent(VmName name) {
+    private void refuseIfDiskIsInUse(VmName name) {
         reader.vms().stream()
                 .filter(VmState.Stopped.class::isInstance)
                 .map(Present::vm)
                 .filter(vm -> vm.spec().name().equals(name))
-                .flatMap(vm -> ResourceConflicts.borrower(vm, reader.vms()).stream())
+                .flatMap(vm -> ResourceConflicts.findVmUsingDisksOf(vm, reader.vms()).stream())
                 .findFirst()
-                .ifPresent(other -> {
+                .ifPresent(otherVm -> {
                     throw new ProblemException(
                             Code.CONFLICT,
                             "VM '%s' cannot start because %s is using one of its disks."
-                                            .formatted(name, caller.shown(other))
-                                    + UNCHANGED,
-                            caller.mayAskFor(other)
+                                            .formatted(name, caller.describeVm(otherVm))
+                                    + NOTHING_CHANGED,
+                            caller.canAccess(otherVm)
                                     ? "Stop the other VM first: belay vm stop %s --wait"
-                                            .formatted(other)
+                                            .formatted(otherVm)
                                     : "Ask an admin to stop the other VM first.");
                 });
     }
 
     private HttpResponse stop(String name, HttpRequest request) {
-        return change(name, new VmInput.Stop(Query.of(request, "kill").flag("kill", false)));
+        return change(name, new VmInput.Stop(QueryParameters.of(request, "kill").flag("kill", false)));
     }
 
     private HttpResponse reboot(String name, HttpRequest request) {
-        var vm = name(name);
-        boolean kill = Query.of(request, "kill").flag("kill", false);
-        var state = new VmReboot(vm, this::carry, () -> present(vm)).run(kill);
-        return Answers.json(202, VmView.of(vm, state, reader.view()));
+        var vm = parseName(name);
+        boolean kill = QueryParameters.of(request, "kill").flag("kill", false);
+        var state = new VmReboot(vm, this::submit, () -> requireVm(vm)).run(kill);
+        return Responses.json(202, VmView.of(vm, state, reader.view()));
     }
 
     private HttpResponse delete(String name, HttpRequest request) {
-        if (caller.may().role() != Role.ADMIN
+        if (caller.permissions().role() != Role.ADMIN
                 && reader.vms().stream()
                         .map(vm -> vm.vm().spec())
                         .anyMatch(spec ->
@@ -273,39 +273,39 @@ public final class VmResource {
                     Caller.forbidden(
                             "Deleting an adopted VM removes it from libvirt, which requires the admin role"));
         }
-        return change(name, new VmInput.Delete(Query.of(request, "force").flag("force", false)));
+        return change(name, new VmInput.Delete(QueryParameters.of(request, "force").flag("force", false)));
     }
 
-    private HttpResponse protect(String name, HttpRequest request) {
+    private HttpResponse setProtectionLevel(String name, HttpRequest request) {
         return change(
                 name,
-                new VmInput.Protect(Query.of(request, "level").choice("level", Choice.LEVEL)));
+                new VmInput.SetProtectionLevel(QueryParameters.of(request, "level").choice("level", EnumChoice.LEVEL)));
     }
 
     private HttpResponse switchover(String name, HttpRequest request) {
-        Query.of(request);
+        QueryParameters.of(request);
         return change(name, new VmInput.Switchover());
     }
 
-    private HttpResponse move(String name, HttpRequest request) {
-        var to = Query.of(request, "to").text("to");
+    private HttpResponse migrate(String name, HttpRequest request) {
+        var to = QueryParameters.of(request, "to").text("to");
         return change(
                 name,
-                new VmInput.Move(
+                new VmInput.Migrate(
                         reader.nodes().stream()
                                 .filter(node -> to.filter(node.name().value()::equals).isPresent())
                                 .findFirst()
-                                .map(VmResource::server)
+                                .map(VmResource::requireServer)
                                 .orElseThrow(() -> noSuchServer(to))));
     }
 
-    private static ServerName server(NodeInfo node) {
+    private static ServerName requireServer(NodeInfo node) {
         if (!node.role().equals("server")) {
             throw new ProblemException(
                     Code.INVALID_PARAMETER,
                     "Node '%s' is a witness and does not run VMs.".formatted(node.name())
-                            + UNCHANGED,
-                    WHICH_SERVER);
+                            + NOTHING_CHANGED,
+                    TARGET_SERVER_HINT);
         }
         return node.name();
     }
@@ -313,62 +313,62 @@ public final class VmResource {
     private static ProblemException noSuchServer(Optional<String> name) {
         return new ProblemException(
                 Code.INVALID_PARAMETER,
-                name.map(word -> "There is no server '%s'.".formatted(Query.shown(word)))
+                name.map(text -> "There is no server '%s'.".formatted(QueryParameters.toDisplayText(text)))
                                 .orElse("The query parameter 'to' is missing.")
-                        + UNCHANGED,
-                WHICH_SERVER);
+                        + NOTHING_CHANGED,
+                TARGET_SERVER_HINT);
     }
 
-    private HttpResponse change(String name, VmInput.Request wish) {
-        var vm = name(name);
-        boolean kills =
-                wish.equals(new VmInput.Stop(true)) || wish.equals(new VmInput.Delete(true));
+    private HttpResponse change(String name, VmInput.Request update) {
+        var vm = parseName(name);
+        boolean killsGuest =
+                update.equals(new VmInput.Stop(true)) || update.equals(new VmInput.Delete(true));
         var warnings =
                 reader.vms().stream()
                         .map(Present::vm)
-                        .filter(one ->
-                                kills && one.spec().name().equals(vm) && !one.jobs().isEmpty())
-                        .map(one ->
-                                "Powering off the VM aborts %s.".formatted(DiskHolds.titles(one)))
+                        .filter(candidate ->
+                                killsGuest && candidate.spec().name().equals(vm) && !candidate.jobs().isEmpty())
+                        .map(candidate ->
+                                "Powering off the VM aborts %s.".formatted(DiskJobConflicts.describeJobs(candidate)))
                         .toList();
-        var state = carry(vm, wish);
-        return Answers.json(202, VmView.of(vm, state, reader.view()).withWarnings(warnings));
+        var state = submit(vm, update);
+        return Responses.json(202, VmView.of(vm, state, reader.view()).withWarnings(warnings));
     }
 
-    private VmState carry(VmName vm, VmInput.Request request) {
-        var wish =
-                new Carrier.Wish(
+    private VmState submit(VmName vm, VmInput.Request request) {
+        var requestInfo =
+                new ReplyAwaiter.RequestInfo(
                         "%s for vm %s".formatted(WireNames.of(request.getClass()), vm),
                         "/api/v1/vms/" + vm,
-                        repeat(request),
+                        retryAdvice(request),
                         !(request instanceof VmInput.Delete
                                 || request instanceof VmInput.Revert
                                 || request instanceof VmInput.UndoRevert
                                 || request instanceof VmInput.Switchover));
-        return carrier.carry(
-                wish,
-                entities.request(vm, request, caller.asks(request)),
-                () -> entities.show(vm).thenApply(shown -> carriedOut(request, shown)),
-                refused -> refused(vm, refused));
+        return replyAwaiter.await(
+                requestInfo,
+                entities.request(vm, request, caller.auditEvent(request)),
+                () -> entities.lookUp(vm).thenApply(lookup -> stateIfApplied(request, lookup)),
+                refusal -> toProblem(vm, refusal));
     }
 
     /**
      * The VM's state, if it shows that the request was carried out. Only the VM's entity can tell
      * that, and only of a wish that is part of its state.
      */
-    private static Optional<VmState> carriedOut(
-            VmInput.Request request, EntityRequests.Shown shown) {
-        boolean isSo =
-                shown.current()
-                        && shown.state() instanceof Present present
+    private static Optional<VmState> stateIfApplied(
+            VmInput.Request request, EntityRequests.VmLookup lookup) {
+        boolean isApplied =
+                lookup.current()
+                        && lookup.state() instanceof Present present
                         && switch (request) {
-                            case VmInput.Start _ -> present.vm().desired() == Desired.RUNNING;
+                            case VmInput.Start _ -> present.vm().desired() == DesiredState.RUNNING;
                             case VmInput.Stop(var kill) ->
-                                    present.vm().desired() == Desired.STOPPED
+                                    present.vm().desired() == DesiredState.STOPPED
                                             && (!kill || present instanceof VmState.Stopped);
-                            case VmInput.Protect(var level) -> present.vm().spec().level() == level;
-                            case VmInput.Change(var spec, _) -> present.vm().spec().equals(spec);
-                            case VmInput.Move(var to) -> isAtOrGoesTo(present, to);
+                            case VmInput.SetProtectionLevel(var level) -> present.vm().spec().level() == level;
+                            case VmInput.ChangeSpec(var spec, _) -> present.vm().spec().equals(spec);
+                            case VmInput.Migrate(var to) -> isOnOrMigratingTo(present, to);
                             case VmInput.Create _,
                                     VmInput.CreateWithDisks _,
                                     VmInput.Revert _,
@@ -379,20 +379,20 @@ public final class VmResource {
                                     VmInput.Switchover _ ->
                                     false;
                         };
-        return isSo ? Optional.of(shown.state()) : Optional.empty();
+        return isApplied ? Optional.of(lookup.state()) : Optional.empty();
     }
 
-    private static boolean isAtOrGoesTo(Present vm, ServerName to) {
+    private static boolean isOnOrMigratingTo(Present vm, ServerName to) {
         return vm.vm()
-                .place()
-                .or(() -> Rights.right(vm).map(RunRight::server))
+                .migrationTarget()
+                .or(() -> RunRights.current(vm).map(RunRight::server))
                 .filter(to::equals)
                 .isPresent();
     }
 
-    private static Problem refused(VmName vm, Reply.Refused<VmState> refused) {
-        var detail = Carrier.sentence(refused.message()) + UNCHANGED;
-        return switch (refused.reason()) {
+    private static Problem toProblem(VmName vm, Reply.Refused<VmState> refusal) {
+        var detail = ReplyAwaiter.asSentence(refusal.message()) + NOTHING_CHANGED;
+        return switch (refusal.reason()) {
             case NOT_FOUND -> notFound(vm);
             case EXISTS ->
                     new Problem(
@@ -410,9 +410,9 @@ public final class VmResource {
         };
     }
 
-    private static String repeat(VmInput.Request wish) {
-        return switch (wish) {
-            case VmInput.Change _ ->
+    private static String retryAdvice(VmInput.Request request) {
+        return switch (request) {
+            case VmInput.ChangeSpec _ ->
                     "Retrying is safe: applying the same specification again has no effect";
             case VmInput.Create _, VmInput.CreateWithDisks _ ->
                     "Retrying is safe: if the VM was created, the retry fails with 'name-taken'";
@@ -420,9 +420,9 @@ public final class VmResource {
                     "Retrying is safe: starting a VM that is already started has no effect";
             case VmInput.Stop _ ->
                     "Retrying is safe: stopping a VM that is already stopped has no effect";
-            case VmInput.Protect _ ->
+            case VmInput.SetProtectionLevel _ ->
                     "Retrying is safe: setting the same protection level again has no effect";
-            case VmInput.Move _ ->
+            case VmInput.Migrate _ ->
                     "Retrying is safe: a VM that is already on the target server stays there";
             case VmInput.UndoRevert _ ->
                     "Do not retry without checking: a second undo returns to the reverted disks";
@@ -436,18 +436,18 @@ public final class VmResource {
         };
     }
 
-    /** See {@link EntityRequests.Shown}. */
-    private record Existing(Present state, boolean current) {}
+    /** See {@link EntityRequests.VmLookup}. */
+    private record ExistingVm(Present state, boolean current) {}
 
     /** The VM, or the problem that there is none. */
-    Present present(VmName vm) {
-        return existing(vm).state();
+    Present requireVm(VmName vm) {
+        return lookUpExisting(vm).state();
     }
 
-    private Existing existing(VmName vm) {
-        var shown = carrier.answered(entities.show(vm));
-        if (shown.state() instanceof Present present) {
-            return new Existing(present, shown.current());
+    private ExistingVm lookUpExisting(VmName vm) {
+        var lookup = replyAwaiter.awaitOrNotResponding(entities.lookUp(vm));
+        if (lookup.state() instanceof Present present) {
+            return new ExistingVm(present, lookup.current());
         }
         throw new ProblemException(notFound(vm));
     }
@@ -457,14 +457,14 @@ public final class VmResource {
     }
 
     private static Problem notFound(VmName vm) {
-        return new Problem(Code.VM_NOT_FOUND, "There is no VM named '%s'.".formatted(vm), EXISTING);
+        return new Problem(Code.VM_NOT_FOUND, "There is no VM named '%s'.".formatted(vm), LIST_VMS_HINT);
     }
 
-    public static VmName name(String text) {
+    public static VmName parseName(String text) {
         try {
             return new VmName(text);
         } catch (IllegalArgumentException e) {
-            throw new ProblemException(Code.INVALID_PARAMETER, Faults.told(e) + ".", EXISTING);
+            throw new ProblemException(Code.INVALID_PARAMETER, ExceptionMapper.summarize(e) + ".", LIST_VMS_HINT);
         }
     }
 }

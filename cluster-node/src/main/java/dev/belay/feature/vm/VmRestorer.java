@@ -27,131 +27,131 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /** Reverts a VM to a backup, or creates another VM from one. */
 public final class VmRestorer {
-    private final VmCreation creation;
+    private final VmCreationHandler creationHandler;
 
     public VmRestorer(ApiContext api, Caller caller) {
-        this.creation = new VmResource(api, caller).creation();
+        this.creationHandler = new VmResource(api, caller).creationHandler();
     }
 
     /**
      * Returns when the cluster has stored the revert, with a warning if it detaches disks.
      *
-     * @param saved the backup's specification, with the paths of its images
+     * @param savedSpec the backup's specification, with the paths of its images
      */
-    public Optional<String> revert(VmState.Present vm, ObjectNode saved, long restoredBytes) {
-        var now = vm.vm().spec();
-        var spec = reverted(now, SpecBody.specs(entity(saved)).all().getFirst());
-        requireSameDisksIfAdopted(now, spec);
-        creation.pins().around(List.of(spec), () -> commit(vm, spec, restoredBytes));
-        return ReplacedDisks.detachWarning(now, spec);
+    public Optional<String> revert(VmState.Present vm, ObjectNode savedSpec, long restoredBytes) {
+        var currentSpec = vm.vm().spec();
+        var spec = revertedSpec(currentSpec, SpecBody.parse(jsonEntity(savedSpec)).specs().getFirst());
+        requireSameDisksIfAdopted(currentSpec, spec);
+        creationHandler.pins().withPinned(List.of(spec), () -> commit(vm, spec, restoredBytes));
+        return ReplacedDisks.detachWarning(currentSpec, spec);
     }
 
-    private static void requireSameDisksIfAdopted(VmSpec now, VmSpec spec) {
-        if (now.adopted().isPresent() && !names(spec).equals(names(now))) {
+    private static void requireSameDisksIfAdopted(VmSpec currentSpec, VmSpec spec) {
+        if (currentSpec.adopted().isPresent() && !diskNames(spec).equals(diskNames(currentSpec))) {
             throw new ProblemException(
                     Problem.Code.CONFLICT,
                     "The VM's libvirt definition has other disks than the backup."
-                            + VmResource.UNCHANGED,
+                            + VmResource.NOTHING_CHANGED,
                     "Restore the backup as a new VM: belay vm restore");
         }
     }
 
     private VmState commit(VmState.Present vm, VmSpec spec, long restoredBytes) {
-        var now = vm.vm().spec();
+        var currentSpec = vm.vm().spec();
         var preflight =
                 Handlers.start(() -> {
-                    new DiskPreflight(creation).revert(vm, spec, restoredBytes);
+                    new DiskPreflight(creationHandler).checkRevert(vm, spec, restoredBytes);
                     return true;
                 });
-        var make = creation.examine(spec, List.of());
+        var validated = creationHandler.validate(spec, List.of());
         Handlers.await(preflight);
-        return creation.requests().carry(now.name(), new VmInput.Revert(make.spec(), now));
+        return creationHandler.sender().send(currentSpec.name(), new VmInput.Revert(validated.spec(), currentSpec));
     }
 
-    /** Gives a stopped VM back the disks that it had {@code before} its last revert. */
-    public VmView undo(Vm vm, Optional<Vm> before) {
-        var now = vm.spec();
-        var disks = ReplacedDisks.of(vm, before);
-        var spec = reverted(now, before.orElseThrow().spec());
-        requireSameDisksIfAdopted(now, spec);
-        new DiskPreflight(creation).idle(now.name());
-        var files = creation.queries().diskFiles();
-        ReplacedDisks.requireFiles(now.name(), disks, files);
-        var state = creation.requests().carry(now.name(), new VmInput.UndoRevert(spec, now, disks));
-        return VmView.of(now.name(), state, creation.reader().view())
-                .withWarnings(ReplacedDisks.detachWarning(now, spec).stream().toList());
+    /** Gives a stopped VM back the disks that it had {@code vmBeforeRevert} its last revert. */
+    public VmView undoRevert(Vm vm, Optional<Vm> vmBeforeRevert) {
+        var currentSpec = vm.spec();
+        var disks = ReplacedDisks.of(vm, vmBeforeRevert);
+        var spec = revertedSpec(currentSpec, vmBeforeRevert.orElseThrow().spec());
+        requireSameDisksIfAdopted(currentSpec, spec);
+        new DiskPreflight(creationHandler).requireIdle(currentSpec.name());
+        var files = creationHandler.queries().diskFiles();
+        ReplacedDisks.requireFiles(currentSpec.name(), disks, files);
+        var state = creationHandler.sender().send(currentSpec.name(), new VmInput.UndoRevert(spec, currentSpec, disks));
+        return VmView.of(currentSpec.name(), state, creationHandler.reader().view())
+                .withWarnings(ReplacedDisks.detachWarning(currentSpec, spec).stream().toList());
     }
 
     /** Fails while a backup of the VM is in progress. */
     public void requireIdle(VmName vm) {
-        new DiskPreflight(creation).idle(vm);
+        new DiskPreflight(creationHandler).requireIdle(vm);
     }
 
     /** Creates a stopped VM, with a warning if that was possible only without its ISOs. */
-    public Optional<String> create(ObjectNode saved) {
+    public Optional<String> create(ObjectNode savedSpec) {
         try {
-            post(saved);
+            submitCreateRequest(savedSpec);
             return Optional.empty();
         } catch (ProblemException e) {
             if (!Set.of(Problem.Code.INVALID_SPEC, Problem.Code.NO_SERVER_FITS)
                             .contains(e.problem().code())
-                    || !BackupDirectory.eject(saved)) {
+                    || !BackupDirectory.ejectIsos(savedSpec)) {
                 throw e;
             }
-            post(saved);
+            submitCreateRequest(savedSpec);
             return Optional.of("The VM's CD drives are empty, because an ISO is missing.");
         }
     }
 
-    private void post(ObjectNode spec) {
-        creation.create(HttpRequest.POST("/?start=false").withEntity(entity(spec)));
+    private void submitCreateRequest(ObjectNode spec) {
+        creationHandler.create(HttpRequest.POST("/?start=false").withEntity(jsonEntity(spec)));
     }
 
-    private static HttpEntity.Strict entity(ObjectNode json) {
+    private static HttpEntity.Strict jsonEntity(ObjectNode json) {
         return HttpEntities.create(ContentTypes.APPLICATION_JSON, json.toString());
     }
 
     /** Takes the disks, and the firmware that they were written with. All else stays. */
-    static VmSpec reverted(VmSpec now, VmSpec saved) {
+    static VmSpec revertedSpec(VmSpec currentSpec, VmSpec savedSpec) {
         var disks = new ArrayList<DiskSpec>();
-        for (var old : saved.disks()) {
-            var current =
-                    now.disks().stream()
+        for (var savedDisk : savedSpec.disks()) {
+            var currentDisk =
+                    currentSpec.disks().stream()
                             .filter(disk ->
-                                    disk.name().equals(old.name()) && disk.kind() == old.kind())
+                                    disk.name().equals(savedDisk.name()) && disk.kind() == savedDisk.kind())
                             .findFirst();
-            if (old.kind() == DiskKind.MIRRORED) {
-                var base = current.orElse(old);
+            if (savedDisk.kind() == DiskKind.MIRRORED) {
+                var base = currentDisk.orElse(savedDisk);
                 disks.add(
-                        old.path()
+                        savedDisk.path()
                                 .map(base::withPath)
                                 .orElseGet(base::withoutPath)
-                                .withFormat(old.format())
-                                .withSizeMiB(old.sizeMiB()));
+                                .withFormat(savedDisk.format())
+                                .withSizeMiB(savedDisk.sizeMiB()));
             } else {
-                current.ifPresent(disks::add);
+                currentDisk.ifPresent(disks::add);
             }
         }
-        now.disks().stream()
+        currentSpec.disks().stream()
                 .filter(disk -> disk.kind() != DiskKind.MIRRORED)
-                .filter(disk -> disks.stream().noneMatch(taken -> taken.name().equals(disk.name())))
+                .filter(disk -> disks.stream().noneMatch(addedDisk -> addedDisk.name().equals(disk.name())))
                 .toList()
                 .forEach(disks::add);
-        var hardware = now.hardware();
-        var wish =
-                now.withDisks(disks)
-                        .withFirmware(saved.firmware())
-                        .withSecureBoot2023(saved.secureBoot2023())
+        var hardware = currentSpec.hardware();
+        var desired =
+                currentSpec.withDisks(disks)
+                        .withFirmware(savedSpec.firmware())
+                        .withSecureBoot2023(savedSpec.secureBoot2023())
                         .withHardware(
-                                hardware.withTpm(saved.hardware().tpm())
+                                hardware.withTpm(savedSpec.hardware().tpm())
                                         .withGenerationId(
                                                 hardware.generationId()
                                                         .map(_ -> UUID.randomUUID().toString())));
-        var settled = DeviceIdentity.reverted(wish, now, saved);
-        return NewHardware.requireValidDevices(settled, settled);
+        var resolved = DeviceIdentity.resolveForRevert(desired, currentSpec, savedSpec);
+        return HardwareResolver.requireValidDevices(resolved, resolved);
     }
 
-    private static List<String> names(VmSpec spec) {
+    private static List<String> diskNames(VmSpec spec) {
         return spec.disks().stream().map(DiskSpec::name).toList();
     }
 }

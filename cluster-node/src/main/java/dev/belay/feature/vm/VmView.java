@@ -1,19 +1,20 @@
 package dev.belay.feature.vm;
 
+import dev.belay.model.WireName;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import dev.belay.cluster.NodeReport;
-import dev.belay.decision.CopyStage;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.cluster.Transfer;
+import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
-import dev.belay.decision.vm.fit.DiskHolds;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.fit.DiskJobConflicts;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Absent;
 import dev.belay.decision.vm.state.VmState.BackingOff;
-import dev.belay.decision.vm.state.VmState.Copying;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
@@ -25,14 +26,14 @@ import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.decision.vm.words.Explanation;
-import dev.belay.decision.vm.words.Explanation.Protection;
-import dev.belay.model.Desired;
+import dev.belay.decision.vm.words.VmExplanation;
+import dev.belay.decision.vm.words.VmExplanation.Protection;
+import dev.belay.model.DesiredState;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
-import dev.belay.replica.LockstepFigures;
+import dev.belay.replica.LockstepStatistics;
 import dev.belay.spec.SpecFields;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.time.Duration;
@@ -45,11 +46,11 @@ import java.util.Optional;
  *
  * @param primary the server that runs it now; null when none does, or when that is unknown
  * @param secondary the second server of a VM that runs on two, or that is prepared for that
- * @param movingTo the server on which it is to go on, as somebody asked; null: it is not moved
+ * @param migrationTarget the server on which it is to go on, as somebody asked; null: it is not moved
  * @param progress how far it is on its way to two servers; null otherwise
- * @param turn its place in its server's queue while it waits to be started; null otherwise
+ * @param queuePosition its place in its server's queue while it waits to be started; null otherwise
  * @param lockstep what lockstep costs it; null when it is not asked for or not known
- * @param trouble what is wrong with it, or why it ended; null: nothing
+ * @param problem what is wrong with it, or why it ended; null: nothing
  * @param current whether the VM's entity said so; false: only what this node last knew. In a list,
  *     for which no entity is asked, it is null, or false if the VM's server does not answer
  * @param failovers how many it went through in its life, without planned moves
@@ -61,73 +62,73 @@ import java.util.Optional;
 @RecordBuilder
 public record VmView(
         VmName name,
-        Optional<Desired> desired,
+        Optional<DesiredState> desired,
         String state,
         Protection protection,
         Optional<ServerName> primary,
         Optional<ServerName> secondary,
-        Optional<ServerName> movingTo,
+        @WireName("movingTo") Optional<ServerName> migrationTarget,
         Optional<Progress> progress,
-        Optional<Transfer> transfer,
-        Optional<Integer> turn,
-        Optional<LockstepFigures> lockstep,
+        Optional<TransferProgress> transfer,
+        @WireName("turn") Optional<Integer> queuePosition,
+        Optional<LockstepStatistics> lockstep,
         long epoch,
         String explanation,
-        Optional<String> trouble,
+        @WireName("trouble") Optional<String> problem,
         Optional<Boolean> current,
         Optional<String> address,
         int failovers,
         int failures,
         boolean deleting,
-        @JsonUnwrapped @JsonSerialize(using = SpecFields.Beside.class) Optional<VmSpec> spec,
+        @JsonUnwrapped @JsonSerialize(using = SpecFields.UnwrappingSerializer.class) Optional<VmSpec> spec,
         List<String> warnings)
         implements VmViewBuilder.With {
 
     /**
      * @param secondsLeft until it is over, at the pace so far; null: not known
      */
-    public record Progress(CopyStage stage, int percent, Optional<Long> secondsLeft) {}
+    public record Progress(SyncStage stage, int percent, Optional<Long> secondsLeft) {}
 
     /** A VM whose entity has just answered a request. */
-    static VmView of(VmName name, VmState state, ClusterView view) {
+    static VmView of(VmName name, VmState state, ClusterView cluster) {
         return switch (state) {
-            case Present present -> of(present, view, Optional.empty(), Optional.of(true));
-            case Absent absent -> absent(name, absent, view);
+            case Present present -> of(present, cluster, Optional.empty(), Optional.of(true));
+            case Absent absent -> absent(name, absent, cluster);
         };
     }
 
     /** A VM as it stands in a list. */
-    static VmView of(Present state, ClusterView view) {
+    static VmView of(Present state, ClusterView cluster) {
         return of(
                 state,
-                view,
+                cluster,
                 Optional.empty(),
-                Optional.of(false).filter(_ -> Explanation.isOnlyLastKnown(state, view)));
+                Optional.of(false).filter(_ -> VmExplanation.isStatusStale(state, cluster)));
     }
 
     static VmView of(
             Present state,
-            ClusterView view,
-            Optional<LockstepFigures> lockstep,
+            ClusterView cluster,
+            Optional<LockstepStatistics> lockstep,
             Optional<Boolean> current) {
         var vm = state.vm();
         var spec = vm.spec();
         return new VmView(
                 spec.name(),
                 Optional.of(vm.desired()),
-                Explanation.name(state),
-                Explanation.protection(state, view),
+                VmExplanation.name(state),
+                VmExplanation.protection(state, cluster),
                 primary(state),
-                Rights.secondary(state).map(RunRight::server),
-                vm.place(),
-                progress(state, view),
-                DiskHolds.awaited(state, view).map(Transfer::queued),
-                Optional.ofNullable(view.outlook().turns().get(spec.name()))
+                RunRights.secondary(state).map(RunRight::server),
+                vm.migrationTarget(),
+                progress(state, cluster),
+                DiskJobConflicts.describeBlockingJobs(state, cluster).map(TransferProgress::queued),
+                Optional.ofNullable(cluster.estimates().queuePositions().get(spec.name()))
                         .filter(_ -> state instanceof Starting),
                 lockstep,
                 vm.epoch().value(),
-                Explanation.of(state, view),
-                vm.trouble().map(Vm.Trouble::what),
+                VmExplanation.of(state, cluster),
+                vm.problem().map(Vm.Problem::description),
                 current,
                 spec.address(),
                 vm.failoverCount(),
@@ -138,26 +139,26 @@ public record VmView(
     }
 
     /** Adds that the VM's disk copies differ, if its server says so. */
-    VmView withProblemsFrom(NodeReport server) {
-        return server.problems().stream()
-                .filter(problem -> problem.id().equals(Concern.copiesDifferId(name)))
+    VmView withProblemsFrom(NodeReport report) {
+        return report.problems().stream()
+                .filter(concern -> concern.id().equals(Concern.copiesDifferId(name)))
                 .findFirst()
-                .map(problem ->
-                        withTrouble(trouble.or(() -> Optional.of(problem.title())))
+                .map(concern ->
+                        withProblem(problem.or(() -> Optional.of(concern.title())))
                                 .withExplanation(
                                         "%s %s. %s"
                                                 .formatted(
                                                         explanation,
-                                                        problem.title(),
-                                                        problem.todo())))
+                                                        concern.title(),
+                                                        concern.remedy())))
                 .orElse(this);
     }
 
     /** Adds the copy that the VM waits for, if it is among these. */
-    VmView withTransferFrom(Map<VmName, Transfer> transfers) {
-        var own = Optional.ofNullable(transfers.get(name));
-        return withTransfer(own.or(() -> transfer))
-                .withExplanation(explanation + own.map(Transfer::sentence).orElse(""));
+    VmView withTransferFrom(Map<VmName, TransferProgress> transfers) {
+        var activeTransfer = Optional.ofNullable(transfers.get(name));
+        return withTransfer(activeTransfer.or(() -> transfer))
+                .withExplanation(explanation + activeTransfer.map(TransferProgress::messageSuffix).orElse(""));
     }
 
     /** Adds to the explanation that the guest agent has let the clock lose so much. */
@@ -168,12 +169,12 @@ public record VmView(
                                 .formatted(lag.toSeconds()));
     }
 
-    private static VmView absent(VmName name, Absent state, ClusterView view) {
+    private static VmView absent(VmName name, Absent state, ClusterView cluster) {
         return new VmView(
                 name,
                 Optional.empty(),
-                Explanation.name(state),
-                Explanation.protection(state, view),
+                VmExplanation.name(state),
+                VmExplanation.protection(state, cluster),
                 Optional.empty(),
                 Optional.empty(),
                 Optional.empty(),
@@ -181,8 +182,8 @@ public record VmView(
                 Optional.empty(),
                 Optional.empty(),
                 Optional.empty(),
-                state.last().value(),
-                Explanation.of(state, view),
+                state.lastEpoch().value(),
+                VmExplanation.of(state, cluster),
                 Optional.empty(),
                 Optional.of(true),
                 Optional.empty(),
@@ -195,26 +196,26 @@ public record VmView(
 
     private static Optional<ServerName> primary(Present state) {
         return switch (state) {
-            case Starting s -> Optional.of(s.right().server());
-            case Running s -> Optional.of(s.right().server());
-            case Pairing s -> Optional.of(s.right().server());
-            case Copying s -> Optional.of(s.primary().server());
+            case Starting s -> Optional.of(s.runRight().server());
+            case Running s -> Optional.of(s.runRight().server());
+            case Pairing s -> Optional.of(s.runRight().server());
+            case Syncing s -> Optional.of(s.primary().server());
             case Lockstep s -> Optional.of(s.primary().server());
             case GoingSolo s -> Optional.of(s.winner().server());
-            case Stopping s -> Optional.of(s.right().server());
+            case Stopping s -> Optional.of(s.runRight().server());
             // FailingOver: whether the lost server still runs it is exactly what is not known.
             case Stopped _, Waiting _, Placing _, FailingOver _, BackingOff _ -> Optional.empty();
         };
     }
 
-    private static Optional<Progress> progress(Present state, ClusterView view) {
-        return state instanceof Copying s
+    private static Optional<Progress> progress(Present state, ClusterView cluster) {
+        return state instanceof Syncing syncing
                 ? Optional.of(
                         new Progress(
-                                s.stage(),
-                                s.percent(),
+                                syncing.stage(),
+                                syncing.percent(),
                                 Optional.ofNullable(
-                                                view.outlook().copies().get(s.vm().spec().name()))
+                                                cluster.estimates().remainingSyncTimes().get(syncing.vm().spec().name()))
                                         .map(Duration::toSeconds)))
                 : Optional.empty();
     }

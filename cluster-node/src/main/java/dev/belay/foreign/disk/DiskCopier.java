@@ -1,8 +1,8 @@
 package dev.belay.foreign.disk;
 
 import dev.belay.foreign.ImportException;
-import dev.belay.input.Fields;
-import dev.belay.job.StepNews;
+import dev.belay.input.FieldReader;
+import dev.belay.job.ProgressStream;
 import dev.belay.model.ByteCount;
 import dev.belay.os.DurableFile;
 import dev.belay.os.Tool;
@@ -25,136 +25,136 @@ import org.apache.commons.io.input.BoundedInputStream;
 /** Copies the disks of one import, while other threads watch free space and verify checksums. */
 final class DiskCopier {
     /** 100% would suggest that the VM exists. */
-    private static final int LAST_PERCENT = 99;
+    private static final int MAX_PERCENT = 99;
 
     private final QemuSettings settings;
-    private final Export export;
+    private final VmExport export;
     private final List<ImportPlan.Disk> disks;
     private final Path directory;
-    private final Monitor monitor;
-    private final StepNews news;
-    private long total;
-    private long done;
-    private volatile boolean isCopied;
+    private final ImportMonitor monitor;
+    private final ProgressStream listener;
+    private long totalBytes;
+    private long startedStepBytes;
+    private volatile boolean copyFinished;
 
     DiskCopier(
             QemuSettings settings,
-            Export export,
+            VmExport export,
             List<ImportPlan.Disk> disks,
             Path directory,
-            Monitor monitor,
-            StepNews news) {
+            ImportMonitor monitor,
+            ProgressStream listener) {
         this.settings = settings;
         this.export = export;
         this.disks = disks;
         this.directory = directory;
         this.monitor = monitor;
-        this.news = news;
+        this.listener = listener;
     }
 
     void run() throws IOException {
         var checksums =
                 export.checksums(
                         disks.stream().flatMap(disk -> disk.source().files().stream()).toList());
-        monitor.supervise(Tool.STALL_LIMIT, this::copyAll, () -> verify(checksums));
+        monitor.supervise(Tool.STALL_TIMEOUT, this::copyAll, () -> verify(checksums));
     }
 
     private void verify(List<FileChecksum> checksums) throws IOException {
-        long all = checksums.stream().mapToLong(checksum -> checksum.file().length()).sum();
+        long bytesToVerify = checksums.stream().mapToLong(checksum -> checksum.file().length()).sum();
         var verified = new AtomicLong();
         for (var checksum : checksums) {
-            checksum.verify(block -> {
+            checksum.verify(blockLength -> {
                 monitor.check();
-                long now = verified.addAndGet(block);
-                if (isCopied) {
-                    news.bytes(LAST_PERCENT, now, all);
+                long bytesVerified = verified.addAndGet(blockLength);
+                if (copyFinished) {
+                    listener.reportBytes(MAX_PERCENT, bytesVerified, bytesToVerify);
                 }
             });
         }
     }
 
     private void copyAll() throws IOException {
-        var chunked = new HashMap<String, XvaDisks.Target>();
-        var copies = new HashMap<Path, ChainCopy>();
+        var xvaTargets = new HashMap<String, XvaDiskExtractor.Target>();
+        var copiers = new HashMap<Path, ImageChainCopier>();
         for (var disk : disks) {
-            total +=
+            totalBytes +=
                     switch (disk.source()) {
                         case DiskSource.Image(var chain) -> {
-                            var copy =
-                                    ChainCopy.prepare(
-                                            settings, chain, monitor, disk.checks()::warn);
-                            copies.put(target(disk), copy);
-                            yield copy.neededBytes();
+                            var copier =
+                                    ImageChainCopier.prepare(
+                                            settings, chain, monitor, disk.validator()::warn);
+                            copiers.put(targetFile(disk), copier);
+                            yield copier.neededBytes();
                         }
                         case DiskSource.Packed packed -> 2 * packed.storedBytes();
                         case DiskSource.Chunks _, DiskSource.Blank _ -> 0L;
-                        case DiskSource.Missing(var why) -> throw why;
+                        case DiskSource.Missing(var error) -> throw error;
                     };
             if (disk.source() instanceof DiskSource.Chunks(var name)
-                    && chunked.put(name, new XvaDisks.Target(target(disk), disk.size())) != null) {
+                    && xvaTargets.put(name, new XvaDiskExtractor.Target(targetFile(disk), disk.size())) != null) {
                 throw new ImportException(
-                        "The XVA attaches disk %s twice.".formatted(Fields.shown(name)),
+                        "The XVA attaches disk %s twice.".formatted(FieldReader.toDisplayText(name)),
                         "Detach the shared disk, and export the VM again.");
             }
         }
-        long archive = chunked.isEmpty() ? 0 : Files.size(export.file());
-        total += archive;
-        monitor.requireSpace(total);
+        long archiveBytes = xvaTargets.isEmpty() ? 0 : Files.size(export.file());
+        totalBytes += archiveBytes;
+        monitor.requireSpace(totalBytes);
         monitor.check();
-        if (!chunked.isEmpty()) {
-            XvaDisks.extract(export.file(), chunked, monitor, step(archive));
+        if (!xvaTargets.isEmpty()) {
+            XvaDiskExtractor.extract(export.file(), xvaTargets, monitor, beginStep(archiveBytes));
         }
         for (var disk : disks) {
-            var copy = copies.get(target(disk));
-            if (copy != null) {
-                copy.writeTo(target(disk), step(copy.neededBytes()));
+            var copier = copiers.get(targetFile(disk));
+            if (copier != null) {
+                copier.writeTo(targetFile(disk), beginStep(copier.neededBytes()));
             } else if (disk.source() instanceof DiskSource.Packed packed) {
                 unpackAndCopy(disk, packed);
             }
-            if (Files.exists(target(disk))) {
-                DurableFile.force(target(disk), StandardOpenOption.WRITE);
-                disk.checks().checkCopy(disk.foreign(), target(disk));
+            if (Files.exists(targetFile(disk))) {
+                DurableFile.force(targetFile(disk), StandardOpenOption.WRITE);
+                disk.validator().warnIfPartitionedFor4kSectors(disk.foreignDisk(), targetFile(disk));
             }
         }
         DurableFile.force(directory);
-        DurableFile.force(Export.parent(directory));
-        isCopied = true;
+        DurableFile.force(VmExport.parent(directory));
+        copyFinished = true;
     }
 
-    private Path target(ImportPlan.Disk disk) {
-        return ImportPlan.target(directory, disk);
+    private Path targetFile(ImportPlan.Disk disk) {
+        return ImportPlan.targetFile(directory, disk);
     }
 
     /** Returns what reports the next step, which has this share of the total. */
-    private DoubleConsumer step(long share) {
-        long before = done;
-        done += share;
+    private DoubleConsumer beginStep(long stepBytes) {
+        long bytesBefore = startedStepBytes;
+        startedStepBytes += stepBytes;
         return fraction -> {
             monitor.check();
-            var now = new ByteCount(before + (long) (fraction * share), total);
-            news.bytes(Math.min(LAST_PERCENT, now.percent()), now.done(), total);
+            var count = new ByteCount(bytesBefore + (long) (fraction * stepBytes), totalBytes);
+            listener.reportBytes(Math.min(MAX_PERCENT, count.percent()), count.done(), totalBytes);
         };
     }
 
     private void unpackAndCopy(ImportPlan.Disk disk, DiskSource.Packed packed) throws IOException {
         var file = packed.parts().getFirst();
-        var unpacked = directory.resolve("unpacked");
-        var progress = step(packed.storedBytes());
+        var unpackedFile = directory.resolve("unpacked");
+        var progress = beginStep(packed.storedBytes());
         long packedLength = packed.length();
-        try (var counted =
+        try (var countingStream =
                         BoundedInputStream.builder()
-                                .setInputStream(Slice.join(packed.parts()))
+                                .setInputStream(FileSlice.concatenate(packed.parts()))
                                 .get();
                 InputStream in =
-                        packed.gzip() ? new GZIPInputStream(counted, RawFile.CHUNK) : counted;
-                var out = new RawFile(unpacked, monitor)) {
-            var buffer = new byte[RawFile.CHUNK];
+                        packed.gzip() ? new GZIPInputStream(countingStream, RawDiskWriter.CHUNK_BYTES) : countingStream;
+                var out = new RawDiskWriter(unpackedFile, monitor)) {
+            var buffer = new byte[RawDiskWriter.CHUNK_BYTES];
             long offset = 0;
             for (int length;
                     (length = in.readNBytes(buffer, 0, buffer.length)) > 0;
                     offset += length) {
                 out.write(offset, buffer, length);
-                progress.accept((double) counted.getCount() / packedLength);
+                progress.accept((double) countingStream.getCount() / packedLength);
             }
             out.setLength(offset);
         } catch (EOFException | ZipException e) {
@@ -165,14 +165,14 @@ final class DiskCopier {
         var chain =
                 ImageChain.of(
                         settings,
-                        new Slice(file.name(), unpacked, 0, Files.size(unpacked), false, List.of()),
+                        new FileSlice(file.name(), unpackedFile, 0, Files.size(unpackedFile), false, List.of()),
                         packed.format(),
                         Optional.empty());
-        disk.checks().checkContent(disk.foreign(), chain);
-        var copy = ChainCopy.prepare(settings, chain, monitor, disk.checks()::warn);
-        monitor.requireSpace(copy.neededBytes());
+        disk.validator().checkContent(disk.foreignDisk(), chain);
+        var copier = ImageChainCopier.prepare(settings, chain, monitor, disk.validator()::warn);
+        monitor.requireSpace(copier.neededBytes());
         monitor.check();
-        copy.writeTo(target(disk), step(packed.storedBytes()));
-        Files.delete(unpacked);
+        copier.writeTo(targetFile(disk), beginStep(packed.storedBytes()));
+        Files.delete(unpackedFile);
     }
 }

@@ -2,7 +2,7 @@ package dev.belay.foreign.disk;
 
 import dev.belay.foreign.ForeignVm;
 import dev.belay.foreign.ImportException;
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import dev.belay.qemu.host.QemuSettings;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -15,13 +15,13 @@ sealed interface DiskSource {
     record Image(ImageChain chain) implements DiskSource {}
 
     /** A gzipped, chunked or sparsely archived file, which is unpacked before QEMU can read it. */
-    record Packed(List<Slice> parts, boolean gzip, Optional<String> format) implements DiskSource {
+    record Packed(List<FileSlice> parts, boolean gzip, Optional<String> format) implements DiskSource {
         long storedBytes() {
-            return parts.stream().mapToLong(Slice::storedBytes).sum();
+            return parts.stream().mapToLong(FileSlice::storedBytes).sum();
         }
 
         long length() {
-            return parts.stream().mapToLong(Slice::length).sum();
+            return parts.stream().mapToLong(FileSlice::length).sum();
         }
     }
 
@@ -31,10 +31,10 @@ sealed interface DiskSource {
     record Blank() implements DiskSource {}
 
     /** A disk that was not found. Only a preview may have one. */
-    record Missing(ImportException why) implements DiskSource {}
+    record Missing(ImportException error) implements DiskSource {}
 
     /** Returns every file that is read, starting with the one that names the disk. */
-    default List<Slice> files() {
+    default List<FileSlice> files() {
         return switch (this) {
             case Image(var chain) ->
                     chain.layers().stream().flatMap(layer -> layer.files().stream()).toList();
@@ -44,128 +44,128 @@ sealed interface DiskSource {
     }
 
     /** Opens the path that the user gave for a disk. */
-    static DiskSource given(
-            QemuSettings settings, Export export, ForeignVm.Disk disk, Path path, DiskChecks checks)
+    static DiskSource fromUserPath(
+            QemuSettings settings, VmExport export, ForeignVm.Disk disk, Path path, ImportedDiskValidator validator)
             throws IOException {
         if (!Files.exists(path)) {
             throw new ImportException(
                     "%s does not exist on server %s."
-                            .formatted(Slice.shown(path), settings.serverName()),
+                            .formatted(FileSlice.toDisplayText(path), settings.serverName()),
                     "Correct the path in --disk.");
         }
-        var described =
-                disk.origin() instanceof ForeignVm.File file
+        var declaredFormat =
+                disk.location() instanceof ForeignVm.ImageFile file
                         ? file.format()
                         : Optional.<String>empty();
-        var real = path.toRealPath();
+        var realPath = path.toRealPath();
         var format =
-                ImageChain.formatOf(path.toString())
+                ImageChain.formatFromExtension(path.toString())
                         .or(() ->
-                                Files.isRegularFile(real)
-                                        ? described.filter("raw"::equals)
-                                        : described.or(() -> Optional.of("raw")));
+                                Files.isRegularFile(realPath)
+                                        ? declaredFormat.filter("raw"::equals)
+                                        : declaredFormat.or(() -> Optional.of("raw")));
         var image =
-                image(settings, Slice.of(real), format, new SourceDirectory(Export.parent(real)));
-        checks.checkOverride(disk, image.chain(), ifReadable(settings, export, disk));
+                openImage(settings, FileSlice.of(realPath), format, new SourceDirectory(VmExport.parent(realPath)));
+        validator.checkOverride(disk, image.chain(), tryResolve(settings, export, disk));
         return image;
     }
 
-    private static Optional<DiskSource> ifReadable(
-            QemuSettings settings, Export export, ForeignVm.Disk disk) {
+    private static Optional<DiskSource> tryResolve(
+            QemuSettings settings, VmExport export, ForeignVm.Disk disk) {
         try {
-            return Optional.of(of(settings, export, disk, new DiskChecks()));
+            return Optional.of(resolve(settings, export, disk, new ImportedDiskValidator()));
         } catch (ImportException | IOException _) {
             return Optional.empty();
         }
     }
 
     /** Finds the data of a disk where its description says. */
-    static DiskSource of(
-            QemuSettings settings, Export export, ForeignVm.Disk disk, DiskChecks checks)
+    static DiskSource resolve(
+            QemuSettings settings, VmExport export, ForeignVm.Disk disk, ImportedDiskValidator validator)
             throws IOException {
-        return switch (disk.origin()) {
-            case ForeignVm.Blank _ -> new Blank();
-            case ForeignVm.Chunks(var directory) ->
+        return switch (disk.location()) {
+            case ForeignVm.BlankDisk _ -> new Blank();
+            case ForeignVm.XvaChunks(var directory) ->
                     export.isXva() && disk.sizeBytes().isPresent()
                             ? new Chunks(directory)
                             : missing(export, disk, directory);
-            case ForeignVm.File file -> file(settings, export, disk, file, checks);
-            case ForeignVm.External(var reference) ->
+            case ForeignVm.ImageFile file -> fromFile(settings, export, disk, file, validator);
+            case ForeignVm.ExternalDisk(var reference) ->
                     new Missing(
                             new ImportException(
                                     "Disk %s ('%s') cannot be read directly."
                                             .formatted(
-                                                    Fields.shown(disk.id()),
-                                                    Slice.shown(reference)),
+                                                    FieldReader.toDisplayText(disk.id()),
+                                                    FileSlice.toDisplayText(reference)),
                                     "Make a plain copy with qemu-img convert, and pass it with --disk %s=PATH."
-                                            .formatted(Fields.shown(disk.id()))));
-            case ForeignVm.Volume(var reference) -> volume(settings, export, disk, reference);
+                                            .formatted(FieldReader.toDisplayText(disk.id()))));
+            case ForeignVm.ProxmoxVolume(var reference) -> fromProxmoxVolume(settings, export, disk, reference);
         };
     }
 
-    private static DiskSource file(
+    private static DiskSource fromFile(
             QemuSettings settings,
-            Export export,
+            VmExport export,
             ForeignVm.Disk disk,
-            ForeignVm.File file,
-            DiskChecks checks)
+            ForeignVm.ImageFile file,
+            ImportedDiskValidator validator)
             throws IOException {
-        var parts = export.parts(file.reference());
+        var parts = export.findParts(file.reference());
         if (parts.isEmpty()) {
             return missing(export, disk, file.reference());
         }
-        checks.checkLength(file, parts);
+        validator.warnIfLengthDiffers(file, parts);
         var format =
                 file.format()
-                        .or(() -> ImageChain.formatOf(file.reference().replaceFirst("\\.gz$", "")));
+                        .or(() -> ImageChain.formatFromExtension(file.reference().replaceFirst("\\.gz$", "")));
         if (file.gzip() || parts.size() > 1 || parts.getFirst().isSparse()) {
             return new Packed(parts, file.gzip(), format);
         }
-        var image = image(settings, parts.getFirst(), format, export.directory());
-        int parents = image.chain().layers().size() - 1;
-        if (parents < file.parents()) {
-            checks.warn(
+        var image = openImage(settings, parts.getFirst(), format, export.directory());
+        int parentCount = image.chain().layers().size() - 1;
+        if (parentCount < file.minParentCount()) {
+            validator.warn(
                     "The description gives disk %s %d backing files, but its own files name only %d. Unless they were merged, data is missing: record each with qemu-img rebase -u, and import again."
-                            .formatted(disk.id(), file.parents(), parents));
+                            .formatted(disk.id(), file.minParentCount(), parentCount));
         }
         return image;
     }
 
     /** A volume is found if its file was copied next to the description. */
-    private static DiskSource volume(
-            QemuSettings settings, Export export, ForeignVm.Disk disk, String reference)
+    private static DiskSource fromProxmoxVolume(
+            QemuSettings settings, VmExport export, ForeignVm.Disk disk, String reference)
             throws IOException {
         var name =
                 reference.substring(
                         Math.max(reference.lastIndexOf(':'), reference.lastIndexOf('/')) + 1);
         for (var candidate : List.of(name, name + ".raw", name + ".qcow2")) {
-            var found = export.find(candidate);
-            if (found.isPresent()) {
-                var format = ImageChain.formatOf(candidate).or(() -> Optional.of("raw"));
-                return image(settings, found.get(), format, export.directory());
+            var match = export.find(candidate);
+            if (match.isPresent()) {
+                var format = ImageChain.formatFromExtension(candidate).or(() -> Optional.of("raw"));
+                return openImage(settings, match.get(), format, export.directory());
             }
         }
         return missing(export, disk, reference);
     }
 
-    private static Image image(
-            QemuSettings settings, Slice file, Optional<String> format, SourceDirectory directory)
+    private static Image openImage(
+            QemuSettings settings, FileSlice file, Optional<String> format, SourceDirectory directory)
             throws IOException {
         return new Image(ImageChain.of(settings, file, format, Optional.of(directory)));
     }
 
-    private static DiskSource missing(Export export, ForeignVm.Disk disk, String reference) {
+    private static DiskSource missing(VmExport export, ForeignVm.Disk disk, String reference) {
         return new Missing(
                 new ImportException(
                         "Disk %s ('%s') was not found %s %s."
                                 .formatted(
-                                        Fields.shown(disk.id()),
-                                        Slice.shown(reference),
+                                        FieldReader.toDisplayText(disk.id()),
+                                        FileSlice.toDisplayText(reference),
                                         export.isOva() ? "in" : "next to",
-                                        Slice.shown(export.file())),
+                                        FileSlice.toDisplayText(export.file())),
                         "%s, or pass its path with --disk %s=PATH."
                                 .formatted(
                                         export.isOva() ? "Export the VM again" : "Copy it there",
-                                        Fields.shown(disk.id()))));
+                                        FieldReader.toDisplayText(disk.id()))));
     }
 }

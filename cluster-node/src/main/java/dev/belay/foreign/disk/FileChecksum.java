@@ -1,7 +1,7 @@
 package dev.belay.foreign.disk;
 
 import dev.belay.foreign.ImportException;
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import dev.belay.os.NativeDigest;
 import java.io.IOException;
 import java.util.HashMap;
@@ -12,40 +12,40 @@ import java.util.function.LongConsumer;
 import java.util.regex.Pattern;
 
 /** A file and the checksum that an OVF manifest gives for it. */
-record FileChecksum(Slice file, Expected expected) {
-    private static final Pattern LINE =
+record FileChecksum(FileSlice file, ExpectedDigest expected) {
+    private static final Pattern MANIFEST_LINE =
             Pattern.compile(
                     "(?i)SHA(?:2?-)?(1|256|512) ?\\((.{1,1024})\\) ?= ?(\\p{XDigit}{40,128})");
 
     /**
-     * @param algorithm 1, 256 or 512
+     * @param shaVariant 1, 256 or 512
      */
-    record Expected(String algorithm, String hex) {}
+    record ExpectedDigest(String shaVariant, String hex) {}
 
     /** Returns the checksums by file name. */
-    static Map<String, Expected> parse(String manifest) {
-        var found = new HashMap<String, Expected>();
+    static Map<String, ExpectedDigest> parseManifest(String manifest) {
+        var digests = new HashMap<String, ExpectedDigest>();
         for (var line : manifest.replace("\ufeff", "").lines().map(String::strip).toList()) {
-            var fields = LINE.matcher(line);
+            var fields = MANIFEST_LINE.matcher(line);
             if (fields.matches()) {
-                found.put(
+                digests.put(
                         fields.group(2),
-                        new Expected(fields.group(1), fields.group(3).toLowerCase(Locale.ROOT)));
+                        new ExpectedDigest(fields.group(1), fields.group(3).toLowerCase(Locale.ROOT)));
             } else if (!line.isEmpty()) {
                 throw new ImportException(
                         "The manifest (.mf) has an invalid line: '%s'."
-                                .formatted(Fields.shown(line)),
+                                .formatted(FieldReader.toDisplayText(line)),
                         "Export the VM again. To import it unchecked, remove the manifest.");
             }
         }
-        return found;
+        return digests;
     }
 
     /** Reads the file, and tells {@code progress} the length of each block. */
     void verify(LongConsumer progress) throws IOException {
-        var digest = NativeDigest.of("SHA-" + expected.algorithm);
+        var digest = NativeDigest.of("SHA-" + expected.shaVariant);
         try (var in = file.open()) {
-            var buffer = new byte[RawFile.CHUNK];
+            var buffer = new byte[RawDiskWriter.CHUNK_BYTES];
             for (int length = in.read(buffer); length >= 0; length = in.read(buffer)) {
                 digest.update(buffer, 0, length);
                 progress.accept(length);
@@ -54,7 +54,7 @@ record FileChecksum(Slice file, Expected expected) {
         if (!HexFormat.of().formatHex(digest.digest()).equals(expected.hex)) {
             throw new ImportException(
                     "%s does not match its SHA-%s checksum in the manifest (.mf)."
-                            .formatted(file.name(), expected.algorithm),
+                            .formatted(file.name(), expected.shaVariant),
                     "Export or copy it again. If you edited the file, remove the manifest.");
         }
     }

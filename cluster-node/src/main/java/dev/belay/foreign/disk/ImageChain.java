@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.foreign.ImportException;
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.image.ImageContent;
@@ -36,7 +36,7 @@ record ImageChain(List<Layer> layers) {
     /** Hyper-V allows 50 checkpoints, and VMware 32 snapshots. */
     private static final int MAX_DEPTH = 64;
 
-    private static final Map<String, String> FORMATS =
+    private static final Map<String, String> FORMATS_BY_EXTENSION =
             Map.of(
                     "vmdk", "vmdk", "vhdx", "vhdx", "avhdx", "vhdx", "vhd", "vpc", "avhd", "vpc",
                     "qcow2", "qcow2", "vdi", "vdi", "raw", "raw");
@@ -50,21 +50,21 @@ record ImageChain(List<Layer> layers) {
      * @param isDelta whether Belay has its own reader for the changes in it
      */
     record Layer(
-            Slice file,
+            FileSlice file,
             String reference,
             String format,
             long size,
-            NavigableMap<Long, Slice> extents,
+            NavigableMap<Long, FileSlice> extents,
             boolean isDelta) {
-        List<Slice> files() {
+        List<FileSlice> files() {
             return Stream.concat(Stream.of(file), extents.values().stream()).distinct().toList();
         }
 
-        long bytes() {
-            return extents.values().stream().mapToLong(Slice::length).sum();
+        long fileBytes() {
+            return extents.values().stream().mapToLong(FileSlice::length).sum();
         }
 
-        Slice extentAt(long offset) {
+        FileSlice extentAt(long offset) {
             return extents.headMap(offset, true).lastEntry().getValue();
         }
     }
@@ -74,11 +74,11 @@ record ImageChain(List<Layer> layers) {
     }
 
     /** Returns the format that a file name stands for. */
-    static Optional<String> formatOf(String name) {
-        var lower = name.toLowerCase(Locale.ROOT);
-        return lower.endsWith("-flat.vmdk")
+    static Optional<String> formatFromExtension(String name) {
+        var lowerCaseName = name.toLowerCase(Locale.ROOT);
+        return lowerCaseName.endsWith("-flat.vmdk")
                 ? Optional.of("raw")
-                : Optional.ofNullable(FORMATS.get(lower.substring(lower.lastIndexOf('.') + 1)));
+                : Optional.ofNullable(FORMATS_BY_EXTENSION.get(lowerCaseName.substring(lowerCaseName.lastIndexOf('.') + 1)));
     }
 
     /**
@@ -88,79 +88,79 @@ record ImageChain(List<Layer> layers) {
      */
     static ImageChain of(
             QemuSettings settings,
-            Slice top,
+            FileSlice top,
             Optional<String> format,
             Optional<SourceDirectory> directory)
             throws IOException {
-        var allowed = directory.filter(_ -> format.isPresent() && !top.isMember());
+        var allowedDirectory = directory.filter(_ -> format.isPresent() && !top.isArchiveMember());
         var file = top;
-        var type = format.isPresent() ? format.get() : probe(top);
+        var layerFormat = format.isPresent() ? format.get() : probeFormat(top);
         var layers = new ArrayList<Layer>();
-        if (type.equals("vhdx") && !top.isMember()) {
+        if (layerFormat.equals("vhdx") && !top.isArchiveMember()) {
             var vhdx = readVhdx(file);
             while (!vhdx.parentPaths().isEmpty()) {
                 layers.add(
                         new Layer(
                                 file,
                                 file.name(),
-                                type,
+                                layerFormat,
                                 vhdx.size(),
                                 new TreeMap<>(Map.of(0L, file)),
                                 true));
-                var parentFile = parent(file, vhdx.parentPaths(), allowed, layers.size());
+                var parentFile = findParent(file, vhdx.parentPaths(), allowedDirectory, layers.size());
                 var parent = readVhdx(parentFile);
                 if (!vhdx.isChildOf(parent)) {
-                    throw wrongParent(parentFile, file);
+                    throw wrongParentError(parentFile, file);
                 }
                 file = parentFile;
                 vhdx = parent;
             }
         }
         var reference = file.name();
-        JsonNode parentId = MissingNode.getInstance();
+        JsonNode expectedContentId = MissingNode.getInstance();
         while (true) {
-            var descriptor = descriptor(file, type);
-            refuse(file, descriptor.flatMap(VmdkDescriptor::defect));
-            var info = info(settings, file, type);
+            var descriptor = readVmdkDescriptor(file, layerFormat);
+            rejectDefect(file, descriptor.flatMap(VmdkDescriptor::defect));
+            var info = queryImageInfo(settings, file, layerFormat);
             long size = info.path("virtual-size").asLong();
-            refuse(file, descriptor.flatMap(text -> text.sizeDefect(size)));
+            rejectDefect(file, descriptor.flatMap(vmdk -> vmdk.sizeDefect(size)));
             var details = info.at("/format-specific/data");
-            if (!parentId.isMissingNode() && !parentId.equals(details.path("cid"))) {
-                throw wrongParent(file, layers.getLast().file());
+            if (!expectedContentId.isMissingNode() && !expectedContentId.equals(details.path("cid"))) {
+                throw wrongParentError(file, layers.getLast().file());
             }
-            parentId = details.path("parent-cid");
-            var name =
+            expectedContentId = details.path("parent-cid");
+            var parentName =
                     descriptor
                             .flatMap(VmdkDescriptor::parent)
                             .orElse(info.path("backing-filename").asText());
-            boolean isDelta = !name.isEmpty() && isEsxiDelta(details);
+            boolean isDelta = !parentName.isEmpty() && isEsxiDelta(details);
             layers.add(
-                    new Layer(file, reference, type, size, extents(file, info, allowed), isDelta));
-            if (name.isEmpty()) {
+                    new Layer(file, reference, layerFormat, size, resolveExtents(file, info, allowedDirectory), isDelta));
+            if (parentName.isEmpty()) {
                 return new ImageChain(layers);
             }
-            reference = file.file().resolveSibling(name).normalize().toString();
-            file = parent(file, List.of(name), allowed, layers.size());
-            var declared =
+            reference = file.file().resolveSibling(parentName).normalize().toString();
+            file = findParent(file, List.of(parentName), allowedDirectory, layers.size());
+            var declaredFormat =
                     Optional.ofNullable(info.path("backing-filename-format").textValue())
-                            .or(() -> formatOf(name));
-            if (declared.isEmpty() && !probe(file).equals("raw")) {
+                            .or(() -> formatFromExtension(parentName));
+            if (declaredFormat.isEmpty() && !probeFormat(file).equals("raw")) {
                 throw new ImportException(
                         "The format of the parent disk %s is not recorded.".formatted(file.name()),
                         "Record it in the child with qemu-img rebase -u -F FORMAT -b PARENT, and try again.");
             }
-            type = declared.orElse("raw");
+            layerFormat = declaredFormat.orElse("raw");
         }
     }
 
-    private static Optional<VmdkDescriptor> descriptor(Slice file, String format)
+    private static Optional<VmdkDescriptor> readVmdkDescriptor(FileSlice file, String format)
             throws IOException {
         return format.equals("vmdk")
                 ? Optional.of(new VmdkDescriptor(file.head(VmdkDescriptor.MAX_BYTES)))
                 : Optional.empty();
     }
 
-    private static void refuse(Slice file, Optional<VmdkDescriptor.Defect> defect) {
+    private static void rejectDefect(FileSlice file, Optional<VmdkDescriptor.Defect> defect) {
         if (defect.isPresent()) {
             throw new ImportException(
                     file.name() + " " + defect.get().cause(), defect.get().remedy());
@@ -172,14 +172,14 @@ record ImageChain(List<Layer> layers) {
         return !types.isEmpty() && Set.of("VMFSSPARSE", "SESPARSE").containsAll(types);
     }
 
-    private static ImportException wrongParent(Slice parent, Slice child) {
+    private static ImportException wrongParentError(FileSlice parent, FileSlice child) {
         return new ImportException(
                 "%s is not the parent that %s was created from, or it has changed since."
                         .formatted(parent.name(), child.name()),
                 "Export the VM again, with all of its snapshots or checkpoints.");
     }
 
-    private static String probe(Slice file) throws IOException {
+    private static String probeFormat(FileSlice file) throws IOException {
         var head = new String(file.head(512), StandardCharsets.ISO_8859_1);
         return Map.of("QFI\u00fb", "qcow2", "KDMV", "vmdk", "vhdxfile", "vhdx", "conectix", "vpc")
                 .entrySet()
@@ -190,9 +190,9 @@ record ImageChain(List<Layer> layers) {
                 .orElse("raw");
     }
 
-    private static Vhdx readVhdx(Slice file) throws IOException {
+    private static VhdxReader readVhdx(FileSlice file) throws IOException {
         try (var channel = FileChannel.open(file.file())) {
-            var vhdx = new Vhdx(channel, file.name());
+            var vhdx = new VhdxReader(channel, file.name());
             if (vhdx.sectorSize() != 512) {
                 throw new ImportException(
                         "%s has 4 KiB logical sectors, but Belay's disks have 512 bytes."
@@ -203,8 +203,8 @@ record ImageChain(List<Layer> layers) {
         }
     }
 
-    private static Slice parent(
-            Slice child, List<String> names, Optional<SourceDirectory> directory, int depth)
+    private static FileSlice findParent(
+            FileSlice child, List<String> parentPaths, Optional<SourceDirectory> directory, int depth)
             throws IOException {
         if (depth >= MAX_DEPTH) {
             throw new ImportException(
@@ -213,36 +213,36 @@ record ImageChain(List<Layer> layers) {
                     "Merge the snapshots on the old hypervisor, and export the VM again.");
         }
         // Hyper-V's relative paths may be stale, so only their last part counts.
-        for (var name : names) {
-            var reference = name.substring(name.lastIndexOf('\\') + 1);
-            var found =
+        for (var parentPath : parentPaths) {
+            var reference = parentPath.substring(parentPath.lastIndexOf('\\') + 1);
+            var match =
                     directory.isPresent()
-                            ? directory.get().find(reference, Export.parent(child.file()))
+                            ? directory.get().find(reference, VmExport.parent(child.file()))
                             : Optional.<Path>empty();
-            if (found.isPresent()) {
-                return Slice.of(found.get());
+            if (match.isPresent()) {
+                return FileSlice.of(match.get());
             }
         }
         throw new ImportException(
                 "The parent disk '%s' of %s is missing."
-                        .formatted(Slice.shown(names.getFirst()), child.name()),
+                        .formatted(FileSlice.toDisplayText(parentPaths.getFirst()), child.name()),
                 directory.isPresent()
                         ? "Copy it into the same directory, or merge the snapshots and export the VM again."
                         : "Parents are followed only outside archives, and only if the file's extension names its format. Merge the snapshots and export the VM again.");
     }
 
-    private static JsonNode info(QemuSettings settings, Slice file, String format)
+    private static JsonNode queryImageInfo(QemuSettings settings, FileSlice file, String format)
             throws IOException {
-        if (!FORMATS.containsValue(format)) {
+        if (!FORMATS_BY_EXTENSION.containsValue(format)) {
             throw new ImportException(
                     "%s has the unsupported format '%s'."
-                            .formatted(file.name(), Fields.shown(format)),
+                            .formatted(file.name(), FieldReader.toDisplayText(format)),
                     "Convert it with qemu-img, and pass the result with --disk ID=PATH.");
         }
         // QEMU would read zeros in place of the parent.
         if (format.equals("vpc")
-                && ImageContent.of(file.head(ImageContent.HEAD), "")
-                        instanceof ImageContent.Differencing) {
+                && ImageContent.of(file.head(ImageContent.HEAD_BYTES), "")
+                        instanceof ImageContent.DifferencingVhd) {
             throw new ImportException(
                     "%s is a differencing VHD, which cannot be imported.".formatted(file.name()),
                     "Delete the VM's checkpoints in Hyper-V, and export it again.");
@@ -250,18 +250,18 @@ record ImageChain(List<Layer> layers) {
         // Opening a large image reads all of its tables, and a split VMDK has thousands of files.
         var info = new CompletableFuture<JsonNode>();
         var result =
-                QemuImgCommand.of(settings, "info", "--output=json", "json:" + options(file, format))
-                        .readingJson(info::complete)
-                        .withStallLimit(settings.patience())
+                QemuImgCommand.of(settings, "info", "--output=json", "json:" + qemuOptions(file, format))
+                        .toJsonReadingTool(info::complete)
+                        .withStallTimeout(settings.timeout())
                         .run();
-        if (!result.ok()) {
-            throw unreadable(file, result.complaint());
+        if (!result.isSuccess()) {
+            throw unreadableError(file, result.errorMessage());
         }
         return info.join();
     }
 
-    static ImportException unreadable(Slice file, String why) {
-        if (why.contains(" lock") || why.contains("another process")) {
+    static ImportException unreadableError(FileSlice file, String reason) {
+        if (reason.contains(" lock") || reason.contains("another process")) {
             return new ImportException(
                     "%s is in use by another program.".formatted(file.name()),
                     "Shut the source VM down, and try again.");
@@ -270,56 +270,56 @@ record ImageChain(List<Layer> layers) {
                 "Cannot read %s: %s."
                         .formatted(
                                 file.name(),
-                                Slice.shown(why.replaceAll("'json:\\{.*}': ", "it: "))),
+                                FileSlice.toDisplayText(reason.replaceAll("'json:\\{.*}': ", "it: "))),
                 "Check that all of the disk's files are present and complete, or export it again.");
     }
 
-    static ObjectNode options(Slice file, String format) {
+    static ObjectNode qemuOptions(FileSlice file, String format) {
         var options = StoredJson.MAPPER.createObjectNode().put("driver", format);
-        return options.set("file", file.options());
+        return options.set("file", file.qemuOptions());
     }
 
     /** Checks the other files of an image, and returns those with its data. */
-    private static NavigableMap<Long, Slice> extents(
-            Slice file, JsonNode info, Optional<SourceDirectory> allowed) throws IOException {
+    private static NavigableMap<Long, FileSlice> resolveExtents(
+            FileSlice file, JsonNode info, Optional<SourceDirectory> allowedDirectory) throws IOException {
         if (info.at("/format-specific/data").has("data-file")) {
             throw new ImportException(
                     "%s keeps its data in an external file.".formatted(file.name()),
                     "Convert it with qemu-img, and pass the result with --disk ID=PATH.");
         }
         var extents = info.at("/format-specific/data/extents");
-        var found = new TreeMap<>(Map.of(0L, file));
+        var extentsByOffset = new TreeMap<>(Map.of(0L, file));
         long start = 0;
         for (var extent : extents) {
             var name = extent.path("filename").asText();
-            var own =
-                    file.isMember()
+            var isSameFile =
+                    file.isArchiveMember()
                             ? name.startsWith("json:")
                             : name.equals(file.file().toString());
-            var part = own ? file : extent(file, name, allowed);
+            var extentFile = isSameFile ? file : resolveExtent(file, name, allowedDirectory);
             boolean isFlat = Set.of("FLAT", "VMFS").contains(extent.path("format").asText());
-            if (isFlat && part.length() < extent.path("virtual-size").asLong()) {
-                throw truncated(part);
+            if (isFlat && extentFile.length() < extent.path("virtual-size").asLong()) {
+                throw truncatedError(extentFile);
             }
-            found.put(start, part);
+            extentsByOffset.put(start, extentFile);
             start += extent.path("virtual-size").asLong();
         }
-        return found;
+        return extentsByOffset;
     }
 
-    private static Slice extent(Slice file, String name, Optional<SourceDirectory> allowed)
+    private static FileSlice resolveExtent(FileSlice file, String name, Optional<SourceDirectory> allowedDirectory)
             throws IOException {
-        var directory = allowed.orElse(new SourceDirectory(file.file()));
-        if (allowed.isEmpty()
+        var directory = allowedDirectory.orElse(new SourceDirectory(file.file()));
+        if (allowedDirectory.isEmpty()
                 || !name.startsWith("/")
                 || !Path.of(name).toRealPath().startsWith(directory.root())
                 || !Files.isRegularFile(Path.of(name))) {
-            throw directory.outside(name);
+            throw directory.outsideRootError(name);
         }
-        return Slice.of(Path.of(name).toRealPath());
+        return FileSlice.of(Path.of(name).toRealPath());
     }
 
-    static ImportException truncated(Slice file) {
+    static ImportException truncatedError(FileSlice file) {
         return new ImportException(
                 "%s is truncated.".formatted(file.name()), "Export or copy it again.");
     }

@@ -3,10 +3,10 @@ package dev.belay.foreign.disk;
 import dev.belay.foreign.ForeignVm;
 import dev.belay.foreign.ImportException;
 import dev.belay.foreign.ImportOptions;
-import dev.belay.foreign.Mapping;
+import dev.belay.foreign.VmMapping;
 import dev.belay.input.Amounts;
-import dev.belay.input.Fields;
-import dev.belay.job.StepNews;
+import dev.belay.input.FieldReader;
+import dev.belay.job.ProgressStream;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
@@ -29,13 +29,13 @@ public final class ImportPlan {
     private static final long MIB = 1 << 20;
 
     private final QemuSettings settings;
-    private final Export export;
-    private final List<Mapping> vms;
+    private final VmExport export;
+    private final List<VmMapping> vms;
 
     /** The disks of all VMs, in order. */
     private final List<Disk> disks = new ArrayList<>();
 
-    private final Map<VmName, DiskChecks> checks = new HashMap<>();
+    private final Map<VmName, ImportedDiskValidator> validators = new HashMap<>();
 
     /**
      * @param size in bytes; 0 if it is known only after unpacking
@@ -43,12 +43,12 @@ public final class ImportPlan {
     record Disk(
             VmName vm,
             DiskSpec spec,
-            ForeignVm.Disk foreign,
+            ForeignVm.Disk foreignDisk,
             DiskSource source,
             long size,
-            DiskChecks checks) {}
+            ImportedDiskValidator validator) {}
 
-    private ImportPlan(QemuSettings settings, Export export, List<Mapping> vms) {
+    private ImportPlan(QemuSettings settings, VmExport export, List<VmMapping> vms) {
         this.settings = settings;
         this.export = export;
         this.vms = vms;
@@ -58,148 +58,148 @@ public final class ImportPlan {
             QemuSettings settings,
             Path path,
             ImportOptions options,
-            Map<String, Path> overrides,
+            Map<String, Path> diskOverrides,
             Set<String> bridges)
             throws IOException {
         if (!Files.exists(path)) {
             throw new ImportException(
                     "%s does not exist on server %s."
-                            .formatted(Slice.shown(path), settings.serverName()),
+                            .formatted(FileSlice.toDisplayText(path), settings.serverName()),
                     "Copy or mount the export there, or select another server with --api.");
         }
-        var export = Export.open(path);
-        var plan = new ImportPlan(settings, export, Mapping.ofAll(export.vms(), options, bridges));
-        var ids =
+        var export = VmExport.open(path);
+        var plan = new ImportPlan(settings, export, VmMapping.ofAll(export.vms(), options, bridges));
+        var diskIds =
                 plan.vms.stream()
-                        .flatMap(vm -> vm.disks().stream())
+                        .flatMap(vm -> vm.sourceDisks().stream())
                         .map(ForeignVm.Disk::id)
                         .toList();
-        for (var id : overrides.keySet()) {
-            if (id.isEmpty() ? ids.size() != 1 : !ids.contains(id)) {
+        for (var id : diskOverrides.keySet()) {
+            if (id.isEmpty() ? diskIds.size() != 1 : !diskIds.contains(id)) {
                 throw new ImportException(
                         id.isEmpty()
                                 ? "--disk needs an ID unless the source has exactly one disk."
-                                : "The source has no disk '%s'.".formatted(Fields.shown(id)),
-                        ids.isEmpty()
+                                : "The source has no disk '%s'.".formatted(FieldReader.toDisplayText(id)),
+                        diskIds.isEmpty()
                                 ? "Remove --disk."
                                 : "Use --disk ID=PATH with one of: %s."
-                                        .formatted(Slice.shown(String.join(", ", ids))));
+                                        .formatted(FileSlice.toDisplayText(String.join(", ", diskIds))));
             }
         }
         for (var vm : plan.vms) {
-            for (int k = 0; k < vm.disks().size(); k++) {
-                var disk = vm.disks().get(k);
+            for (int i = 0; i < vm.sourceDisks().size(); i++) {
+                var disk = vm.sourceDisks().get(i);
                 var override =
-                        Optional.ofNullable(overrides.getOrDefault(disk.id(), overrides.get("")));
-                plan.add(vm.spec(), k, disk, override);
+                        Optional.ofNullable(diskOverrides.getOrDefault(disk.id(), diskOverrides.get("")));
+                plan.addDisk(vm.spec(), i, disk, override);
             }
         }
         return plan;
     }
 
-    private DiskChecks checks(VmSpec vm) {
-        return checks.computeIfAbsent(vm.name(), _ -> new DiskChecks());
+    private ImportedDiskValidator validatorFor(VmSpec vm) {
+        return validators.computeIfAbsent(vm.name(), _ -> new ImportedDiskValidator());
     }
 
-    private void add(VmSpec vm, int k, ForeignVm.Disk disk, Optional<Path> override)
+    private void addDisk(VmSpec vm, int index, ForeignVm.Disk disk, Optional<Path> override)
             throws IOException {
         var source =
                 override.isPresent()
-                        ? DiskSource.given(settings, export, disk, override.get(), checks(vm))
-                        : DiskSource.of(settings, export, disk, checks(vm));
+                        ? DiskSource.fromUserPath(settings, export, disk, override.get(), validatorFor(vm))
+                        : DiskSource.resolve(settings, export, disk, validatorFor(vm));
         long size =
                 source instanceof DiskSource.Image image
                         ? image.chain().top().size()
                         : disk.sizeBytes().orElse(0L);
-        if (size > Amounts.MOST_DISK_MIB * MIB
+        if (size > Amounts.MAX_DISK_MIB * MIB
                 || (size <= 0 && source instanceof DiskSource.Image)) {
             throw new ImportException(
                     "Disk %s has %d MiB, but a disk must have 1 to %d MiB."
-                            .formatted(Fields.shown(disk.id()), size / MIB, Amounts.MOST_DISK_MIB),
+                            .formatted(FieldReader.toDisplayText(disk.id()), size / MIB, Amounts.MAX_DISK_MIB),
                     "Remove the disk from the VM, and export it again.");
         }
         if (source instanceof DiskSource.Image(var chain)) {
-            checks(vm).checkContent(disk, chain);
+            validatorFor(vm).checkContent(disk, chain);
         }
-        checks(vm).claim(disk, source);
-        disks.add(new Disk(vm.name(), vm.disks().get(k), disk, source, size, checks(vm)));
+        validatorFor(vm).registerUse(disk, source);
+        disks.add(new Disk(vm.name(), vm.disks().get(index), disk, source, size, validatorFor(vm)));
     }
 
     /** Returns the warnings about a VM, those about its data first. Copying may add some. */
-    public List<String> warnings(Mapping vm) {
-        return Stream.concat(checks(vm.spec()).warnings().stream(), vm.warnings().stream())
+    public List<String> warnings(VmMapping vm) {
+        return Stream.concat(validatorFor(vm.spec()).warnings().stream(), vm.warnings().stream())
                 .toList();
     }
 
-    public List<Mapping> vms() {
+    public List<VmMapping> vms() {
         return vms;
     }
 
     /** Returns what would make the import fail. A preview shows these as warnings. */
-    public List<ImportException> obstacles() {
-        var obstacles = new ArrayList<ImportException>();
+    public List<ImportException> blockingErrors() {
+        var blockingErrors = new ArrayList<ImportException>();
         for (var disk : disks) {
-            if (disk.source() instanceof DiskSource.Missing(var why)) {
-                obstacles.add(why);
+            if (disk.source() instanceof DiskSource.Missing(var error)) {
+                blockingErrors.add(error);
             }
         }
-        return obstacles;
+        return blockingErrors;
     }
 
     /** Returns the VM with its disks' sizes, as far as they are known, and their source files. */
-    public VmSpec preview(Mapping vm) {
+    public VmSpec preview(VmMapping vm) {
         return withDisks(
                 vm,
                 disk -> {
-                    var sized = disk.spec().withSizeMiB(mebibytes(disk.size()));
+                    var sizedDisk = disk.spec().withSizeMiB(toMiB(disk.size()));
                     return switch (disk.source()) {
                         case DiskSource.Image _, DiskSource.Packed _ ->
-                                sized.withPath(disk.source().files().getFirst().name());
+                                sizedDisk.withPath(disk.source().files().getFirst().name());
                         case DiskSource.Chunks(var directory) ->
-                                sized.withPath(Slice.shown(export.file() + "/" + directory));
-                        case DiskSource.Blank _, DiskSource.Missing _ -> sized;
+                                sizedDisk.withPath(FileSlice.toDisplayText(export.file() + "/" + directory));
+                        case DiskSource.Blank _, DiskSource.Missing _ -> sizedDisk;
                     };
                 });
     }
 
     /** Returns the VM with empty disks, to check it before anything is copied. */
-    public VmSpec withEmptyDisks(Mapping vm) {
-        return withDisks(vm, disk -> disk.spec().withSizeMiB(Math.max(1, mebibytes(disk.size()))));
+    public VmSpec withEmptyDisks(VmMapping vm) {
+        return withDisks(vm, disk -> disk.spec().withSizeMiB(Math.max(1, toMiB(disk.size()))));
     }
 
     /** Returns the VM with the files that {@link #copy} has written. */
-    public VmSpec withCopiedDisks(Mapping vm, Path directory) {
+    public VmSpec withCopiedDisks(VmMapping vm, Path directory) {
         return withDisks(
                 vm,
                 disk -> {
-                    var file = target(directory, disk);
+                    var file = targetFile(directory, disk);
                     return disk.source() instanceof DiskSource.Blank
                             ? disk.spec()
                             : disk.spec()
                                     .withPath(file.toString())
-                                    .withSizeMiB(mebibytes(file.toFile().length()));
+                                    .withSizeMiB(toMiB(file.toFile().length()));
                 });
     }
 
-    private VmSpec withDisks(Mapping vm, Function<Disk, DiskSpec> each) {
+    private VmSpec withDisks(VmMapping vm, Function<Disk, DiskSpec> diskMapper) {
         return vm.spec()
                 .withDisks(
                         disks.stream()
                                 .filter(disk -> disk.vm().equals(vm.spec().name()))
-                                .map(each)
+                                .map(diskMapper)
                                 .toList());
     }
 
-    private static int mebibytes(long bytes) {
+    private static int toMiB(long bytes) {
         return Math.toIntExact(Math.ceilDiv(bytes, MIB));
     }
 
-    static Path target(Path directory, Disk disk) {
+    static Path targetFile(Path directory, Disk disk) {
         return directory.resolve(ImportedDisks.fileName(disk.vm(), disk.spec()));
     }
 
     /** Writes each disk as a raw file, durably. The caller deletes the directory on failure. */
-    void copy(Path directory, Monitor monitor, StepNews news) throws IOException {
-        new DiskCopier(settings, export, disks, directory, monitor, news).run();
+    void copy(Path directory, ImportMonitor monitor, ProgressStream listener) throws IOException {
+        new DiskCopier(settings, export, disks, directory, monitor, listener).run();
     }
 }

@@ -14,7 +14,7 @@ import java.util.Optional;
  * @param root a real path
  */
 record SourceDirectory(Path root) {
-    private static final String HYPER_V_DISKS = "Virtual Hard Disks";
+    private static final String HYPER_V_DISK_DIRECTORY = "Virtual Hard Disks";
 
     /**
      * Finds a referenced file. A path outside the directory belongs to the old host, so only its
@@ -25,37 +25,37 @@ record SourceDirectory(Path root) {
      * @throws ImportException if a relative path or a link leads out of the directory
      */
     Optional<Path> find(String reference, Path base) throws IOException {
-        var text = reference.replace('\\', '/');
-        var name = text.substring(text.lastIndexOf('/') + 1);
-        if (name.isEmpty() || name.equals("..") || text.length() > 1024 || text.contains("\0")) {
+        var unixPath = reference.replace('\\', '/');
+        var name = unixPath.substring(unixPath.lastIndexOf('/') + 1);
+        if (name.isEmpty() || name.equals("..") || unixPath.length() > 1024 || unixPath.contains("\0")) {
             return Optional.empty();
         }
-        var named = base.resolve(text).normalize();
+        var referencedPath = base.resolve(unixPath).normalize();
 
         for (var candidate :
                 List.of(
-                        named,
+                        referencedPath,
                         base.resolve(name),
                         root.resolve(name),
-                        root.resolve(HYPER_V_DISKS).resolve(name))) {
+                        root.resolve(HYPER_V_DISK_DIRECTORY).resolve(name))) {
             if (candidate.startsWith(root) && Files.exists(candidate)) {
-                var real = candidate.toRealPath();
-                if (!real.startsWith(root) || !Files.isRegularFile(real)) {
-                    throw outside(reference);
+                var realPath = candidate.toRealPath();
+                if (!realPath.startsWith(root) || !Files.isRegularFile(realPath)) {
+                    throw outsideRootError(reference);
                 }
-                return Optional.of(real);
+                return Optional.of(realPath);
             }
         }
-        if (!text.startsWith("/") && !named.startsWith(root)) {
-            throw outside(reference);
+        if (!unixPath.startsWith("/") && !referencedPath.startsWith(root)) {
+            throw outsideRootError(reference);
         }
         return Optional.empty();
     }
 
-    ImportException outside(String reference) {
+    ImportException outsideRootError(String reference) {
         return new ImportException(
                 "The source refers to '%s', which is not a regular file inside %s."
-                        .formatted(Slice.shown(reference), Slice.shown(root)),
+                        .formatted(FileSlice.toDisplayText(reference), FileSlice.toDisplayText(root)),
                 "If you trust the source, copy the file into that directory. For a VMDK extent, also correct its path in the descriptor.");
     }
 }

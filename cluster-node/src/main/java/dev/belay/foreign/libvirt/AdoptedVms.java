@@ -1,10 +1,10 @@
 package dev.belay.foreign.libvirt;
 
 import dev.belay.admin.ClusterReader;
-import dev.belay.foreign.disk.Staging;
+import dev.belay.foreign.disk.ImportStagingArea;
 import dev.belay.model.VmSpec;
 import dev.belay.qemu.TrialTpm;
-import dev.belay.qemu.libvirt.DomainSync;
+import dev.belay.qemu.libvirt.DomainReconciler;
 import dev.belay.qemu.libvirt.TrialStart;
 import dev.belay.qemu.replica.LibvirtGuest;
 import java.util.HashMap;
@@ -15,23 +15,23 @@ public final class AdoptedVms {
     private AdoptedVms() {}
 
     /** Returns a task that brings this server's libvirt up to date with them. */
-    public static Runnable sync(ClusterReader reader, Staging staging) {
-        return new DomainSync(
-                        () -> byUuid(reader),
-                        vm -> LibvirtGuest.exists(staging.settings().runDir(), vm),
-                        trialTpm(staging))
+    public static Runnable syncTask(ClusterReader reader, ImportStagingArea staging) {
+        return new DomainReconciler(
+                        () -> specsByUuid(reader),
+                        vm -> LibvirtGuest.mayHaveDomain(staging.settings().runDir(), vm),
+                        trialTpmLauncher(staging))
                 ::run;
     }
 
-    static TrialStart.Tpm trialTpm(Staging staging) {
+    static TrialStart.TpmLauncher trialTpmLauncher(ImportStagingArea staging) {
         return (spec, socket) -> TrialTpm.listen(staging.settings(), spec, socket);
     }
 
-    static Map<String, VmSpec> byUuid(ClusterReader reader) {
-        var found = new HashMap<String, VmSpec>();
+    static Map<String, VmSpec> specsByUuid(ClusterReader reader) {
+        var specs = new HashMap<String, VmSpec>();
         for (var vm : reader.vms()) {
-            vm.vm().spec().adopted().ifPresent(domain -> found.put(domain.uuid(), vm.vm().spec()));
+            vm.vm().spec().adopted().ifPresent(domain -> specs.put(domain.uuid(), vm.vm().spec()));
         }
-        return found;
+        return specs;
     }
 }

@@ -1,12 +1,12 @@
 package dev.belay.foreign.libvirt;
 
-import dev.belay.model.Adopted;
+import dev.belay.model.AdoptedDomain;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.VmSpec;
 import dev.belay.os.DurableFile;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.ImportedDisks;
@@ -21,46 +21,46 @@ import java.util.List;
 import java.util.Optional;
 
 /** Copies disks between libvirt's files and Belay's mirrored disks. Blocks. */
-record DiskTransfer(Job job) {
+record DiskTransfer(LibvirtJobContext context) {
     /** The cluster log and running guests may use the same file system. */
-    private static final long RESERVED = 256 * QemuImg.MIB;
+    private static final long RESERVED_BYTES = 256 * QemuImg.MIB;
 
     /** Decides which disks are mirrored, and measures them. New ones still have libvirt's paths. */
-    VmSpec planned(VmSpec spec, boolean mirror, Optional<EarlierDisks> earlier) {
+    VmSpec planDisks(VmSpec spec, boolean mirror, Optional<RetainedDisks> retainedDisks) {
         var disks =
                 spec.disks().stream()
                         .map(disk ->
-                                earlier.flatMap(old -> old.replacing(disk))
-                                        .orElseGet(() -> planned(disk, mirror)))
+                                retainedDisks.flatMap(retained -> retained.replacementFor(disk))
+                                        .orElseGet(() -> planDisk(disk, mirror)))
                         .toList();
         long flashBytes =
-                spec.flash()
-                        .map(k -> images().size(planned(spec.disks().get(k), false)))
+                spec.flashDiskIndex()
+                        .map(index -> qemuImg().size(planDisk(spec.disks().get(index), false)))
                         .orElse(0L);
         return withFlashBytes(spec, flashBytes)
                 .withDisks(disks)
-                .at(
+                .atLevel(
                         disks.stream().allMatch(DiskTransfer::isMirrored)
-                                ? Level.COMPONENT
-                                : Level.RESTART);
+                                ? ProtectionLevel.COMPONENT
+                                : ProtectionLevel.RESTART);
     }
 
     static VmSpec withFlashBytes(VmSpec spec, long bytes) {
         return spec.withAdopted(
                 spec.adopted()
-                        .map(old ->
-                                new Adopted(
-                                        old.driver(),
-                                        old.domain(),
-                                        old.uuid(),
-                                        old.definition(),
+                        .map(domain ->
+                                new AdoptedDomain(
+                                        domain.driver(),
+                                        domain.domain(),
+                                        domain.uuid(),
+                                        domain.definition(),
                                         bytes)));
     }
 
-    DiskSpec planned(DiskSpec disk, boolean mirror) {
+    DiskSpec planDisk(DiskSpec disk, boolean mirror) {
         var file = file(disk);
         if (!Files.exists(file)) {
-            throw Job.refusal(
+            throw LibvirtJobContext.refusal(
                     file
                             + " does not exist. "
                             + (disk.isInternal()
@@ -76,12 +76,12 @@ record DiskTransfer(Job job) {
                     DiskKind.MIRRORED,
                     disk.path(),
                     disk.format(),
-                    Math.toIntExact(Math.ceilDiv(images().size(disk), QemuImg.MIB)),
+                    Math.toIntExact(Math.ceilDiv(qemuImg().size(disk), QemuImg.MIB)),
                     false,
                     disk.bus());
         }
         if (!Files.isRegularFile(file)) {
-            throw Job.refusal(
+            throw LibvirtJobContext.refusal(
                     file
                             + " is a block device, which cannot be locked across servers. Copy it to a file on shared storage or, with KVM, use --mirror.");
         }
@@ -89,7 +89,7 @@ record DiskTransfer(Job job) {
     }
 
     /** Returns the VM as a server needs it that gets its mirrored disks from another one. */
-    static VmSpec withEmptyCopies(VmSpec spec) {
+    static VmSpec withoutMirroredDiskPaths(VmSpec spec) {
         return spec.withDisks(
                 spec.disks().stream()
                         .map(disk -> isMirrored(disk) ? disk.withoutPath() : disk)
@@ -97,94 +97,94 @@ record DiskTransfer(Job job) {
     }
 
     void requireSpace(List<DiskSpec> disks, Path directory) throws IOException {
-        long needed =
+        long neededBytes =
                 disks.stream()
                         .filter(disk -> isMirrored(disk) && !disk.isInternal())
-                        .mapToLong(disk -> images().dataBytes(disk, file(disk).toString()))
+                        .mapToLong(disk -> qemuImg().dataBytes(disk, file(disk).toString()))
                         .sum();
-        if (needed > 0 && needed + RESERVED > Files.getFileStore(directory).getUsableSpace()) {
-            throw Job.refusal(
+        if (neededBytes > 0 && neededBytes + RESERVED_BYTES > Files.getFileStore(directory).getUsableSpace()) {
+            throw LibvirtJobContext.refusal(
                     "Copying the disks needs %d MiB in %s. Free up space."
-                            .formatted((needed + RESERVED) / QemuImg.MIB, directory));
+                            .formatted((neededBytes + RESERVED_BYTES) / QemuImg.MIB, directory));
         }
     }
 
     /** Copies the mirrored disks, and returns the VM that starts from those copies. */
-    VmSpec copyIn(VmSpec spec, Path directory) throws IOException {
+    VmSpec copyToStaging(VmSpec spec, Path directory) throws IOException {
         var disks = new ArrayList<>(spec.disks());
-        queued(
+        runQueued(
                 spec,
                 () -> {
                     // Other jobs may have used the space meanwhile.
-                    requireSpace(disks, job.staging().settings().disksDir());
-                    for (int k : spec.mirroredDisks()) {
-                        disks.set(k, copyIn(spec, k, directory));
+                    requireSpace(disks, context.staging().settings().disksDir());
+                    for (int index : spec.mirroredDiskIndexes()) {
+                        disks.set(index, copyToStaging(spec, index, directory));
                     }
                 });
         return spec.withDisks(disks);
     }
 
-    private DiskSpec copyIn(VmSpec spec, int k, Path directory) throws IOException {
-        var disk = spec.disks().get(k);
+    private DiskSpec copyToStaging(VmSpec spec, int index, Path directory) throws IOException {
+        var disk = spec.disks().get(index);
         var copy = directory.resolve(ImportedDisks.fileName(spec.name(), disk));
         if (disk.isTpm()) {
-            DurableFile.writeSecret(copy, TpmSlots.image(Files.readAllBytes(file(disk))));
+            DurableFile.writeSecret(copy, TpmSlots.encodeDiskContent(Files.readAllBytes(file(disk))));
         } else {
-            copy(spec, k, copy, "raw");
+            copy(spec, index, copy, "raw");
         }
         return disk.withPath(copy.toString()).withFormat("raw");
     }
 
-    /** Writes disk {@code k}, from its path, to a new file that only root can read. */
-    void copy(VmSpec spec, int k, Path to, String format) throws IOException {
-        var disk = spec.disks().get(k);
-        long total = bytes(spec.disks());
-        long before = bytes(spec.disks().subList(0, k));
-        long size = bytes(List.of(disk));
+    /** Writes disk {@code index}, from its path, to a new file that only root can read. */
+    void copy(VmSpec spec, int index, Path to, String format) throws IOException {
+        var disk = spec.disks().get(index);
+        long total = totalBytes(spec.disks());
+        long bytesBefore = totalBytes(spec.disks().subList(0, index));
+        long size = totalBytes(List.of(disk));
         DurableFile.writeSecret(to, new byte[0]);
         var result =
-                QemuImgCommand.convert(job.staging().settings())
-                        .nice()
-                        .directWrites(DiskFiles.bypassesCache(to))
+                QemuImgCommand.convert(context.staging().settings())
+                        .withLowPriority()
+                        .withDirectWrites(DiskFiles.supportsDirectIo(to))
                         .withoutSmallHoles()
                         .with("-f", disk.format(), "-O", format)
                         .with(file(disk).toString(), to.toString())
-                        .tool()
+                        .toTool()
                         .run(status -> {
-                            job.progress().bytes(before + status.bytesOf(size), total);
+                            context.progress().reportBytes(bytesBefore + status.processedBytes(size), total);
                             // Filling small holes can take more space than was measured.
-                            if (!disk.isInternal() && to.toFile().getUsableSpace() < RESERVED) {
-                                throw Job.refusal(
+                            if (!disk.isInternal() && to.toFile().getUsableSpace() < RESERVED_BYTES) {
+                                throw LibvirtJobContext.refusal(
                                         "The file system of %s is almost full. Free up space."
                                                 .formatted(to));
                             }
                         });
-        if (!result.ok()) {
-            throw Job.refusal(
-                    "Cannot copy %s to %s: %s.".formatted(file(disk), to, result.complaint()));
+        if (!result.isSuccess()) {
+            throw LibvirtJobContext.refusal(
+                    "Cannot copy %s to %s: %s.".formatted(file(disk), to, result.errorMessage()));
         }
         DurableFile.force(to);
     }
 
     /** Copies once the server's queue allows it. UEFI variables and a TPM are too small to wait. */
-    void queued(VmSpec spec, Waiting.Step copying) throws IOException {
+    void runQueued(VmSpec spec, Await.Step copyTask) throws IOException {
         if (!mirrorsGuestDisks(spec)) {
-            copying.take();
+            copyTask.run();
             return;
         }
         try (var _ =
-                job.staging()
-                        .bulk()
+                context.staging()
+                        .bulkQueue()
                         .enter(
                                 BulkQueue.Urgency.BACKGROUND,
                                 spec.priority(),
                                 "disk copies",
-                                job.progress()::waitingFor)) {
-            copying.take();
+                                context.progress()::reportWaiting)) {
+            copyTask.run();
         }
     }
 
-    private static long bytes(List<DiskSpec> disks) {
+    private static long totalBytes(List<DiskSpec> disks) {
         return disks.stream().mapToLong(DiskSpec::sizeMiB).sum() * QemuImg.MIB;
     }
 
@@ -200,7 +200,7 @@ record DiskTransfer(Job job) {
         return spec.disks().stream().anyMatch(disk -> isMirrored(disk) && !disk.isInternal());
     }
 
-    private QemuImg images() {
-        return new QemuImg(job.staging().settings());
+    private QemuImg qemuImg() {
+        return new QemuImg(context.staging().settings());
     }
 }

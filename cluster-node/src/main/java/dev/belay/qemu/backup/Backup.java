@@ -3,10 +3,10 @@ package dev.belay.qemu.backup;
 import dev.belay.backup.BackupSeries;
 import dev.belay.backup.BackupWriter;
 import dev.belay.decision.backup.BackupJob;
-import dev.belay.job.Progress;
+import dev.belay.job.ProgressLine;
 import dev.belay.job.ProgressJob;
-import dev.belay.job.ProgressLines;
-import dev.belay.job.StepNews;
+import dev.belay.job.ProgressChannel;
+import dev.belay.job.ProgressStream;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
 import dev.belay.qemu.disk.BulkQueue;
@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
 public final class Backup {
     private static final Logger log = LoggerFactory.getLogger(Backup.class);
 
-    private static final Duration TOUCH_INTERVAL = Duration.ofMinutes(10);
+    private static final Duration DIRECTORY_TOUCH_INTERVAL = Duration.ofMinutes(10);
 
     private static final int MAX_WARNINGS = 10;
 
@@ -41,33 +41,33 @@ public final class Backup {
     private final BackupSource source;
 
     private final QemuSettings settings;
-    private final CountDownLatch ended = new CountDownLatch(1);
-    private final ProgressJob progress = new ProgressJob(this::cancel);
-    private final StepNews news = progress.news();
-    private final CompletableFuture<BulkQueue.Slot> slot = new CompletableFuture<>();
+    private final CountDownLatch runExited = new CountDownLatch(1);
+    private final ProgressJob progressJob = new ProgressJob(this::cancel);
+    private final ProgressStream reporter = progressJob.reporter();
+    private final CompletableFuture<BulkQueue.Slot> queueSlot = new CompletableFuture<>();
 
     /** Why it was aborted; empty if it was not. */
-    private volatile String fault = "";
+    private volatile String abortReason = "";
 
     private volatile boolean isPruning;
     private volatile boolean isFinished;
-    private volatile TimeMark activeAt = TimeMark.now();
-    private TimeMark touchedAt = TimeMark.now();
+    private volatile TimeMark lastProgressAt = TimeMark.now();
+    private TimeMark lastTouchedAt = TimeMark.now();
 
     /** Finds the disks, once the target is known to work. */
-    public interface Opener {
+    public interface SourceOpener {
         BackupSource open() throws IOException;
     }
 
-    private Backup(QemuSettings settings, BackupJob job, Opener opener) throws IOException {
+    private Backup(QemuSettings settings, BackupJob job, SourceOpener opener) throws IOException {
         this.job = job;
         this.settings = settings;
-        if (isNextToDisks()) {
-            HeldSnapshot.refuseWithoutRoom(settings);
+        if (isInDisksDirectory()) {
+            SnapshotHandle.requireFreeSpace(settings);
         }
 
-        mount = BackupTarget.check(Path.of(job.order().folder()).resolveSibling(""), job);
-        writer = new BackupWriter(job.disks().vm().value(), job.order(), job.history());
+        mount = BackupTarget.check(Path.of(job.parameters().directory()).resolveSibling(""), job);
+        writer = new BackupWriter(job.disks().vm().value(), job.parameters(), job.history());
         try {
             source = opener.open();
         } catch (IOException | RuntimeException e) {
@@ -80,132 +80,132 @@ public final class Backup {
      * Returns once the point in time is fixed. A hanging target blocks the calling thread, which
      * should not be a virtual one.
      *
-     * @param withoutSource runs if this fails before there is a source to release
+     * @param onEarlyFailure runs if this fails before there is a source to release
      */
-    public static Backup begin(
+    public static Backup start(
             QemuSettings settings,
             BackupJob job,
-            Opener opener,
+            SourceOpener opener,
             BulkQueue queue,
             RemovalGuard guard,
-            Runnable withoutSource) {
+            Runnable onEarlyFailure) {
         Backup backup;
         try {
             backup = new Backup(settings, job, opener);
         } catch (IOException | RuntimeException e) {
-            withoutSource.run();
-            throw new HypervisorException(explain(job, e), true);
+            onEarlyFailure.run();
+            throw new HypervisorException(describeFailure(job, e), true);
         }
         try {
             var disks = backup.source.open(backup::abort);
-            backup.progress.start(
+            backup.progressJob.start(
                     "backup-" + job.disks().vm(), _ -> backup.run(disks, guard, queue));
             return backup;
         } catch (IOException | RuntimeException e) {
             backup.source.release();
             backup.writer.discard();
-            throw new HypervisorException(explain(job, e), true);
+            throw new HypervisorException(describeFailure(job, e), true);
         }
     }
 
     /**
      * Removes a snapshot that an earlier process of the node left. Returns at once.
      *
-     * @param isBegun whether there is a new backup, which does that itself
+     * @param isNewBackupRunning whether there is a new backup, which does that itself
      */
-    public static void clearAfter(Replica replica, BooleanSupplier isBegun) {
-        HeldSnapshot.clearAfter(replica, isBegun);
+    public static void removeStaleSnapshot(Replica replica, BooleanSupplier isNewBackupRunning) {
+        SnapshotHandle.removeStale(replica, isNewBackupRunning);
     }
 
-    public ProgressLines lines() {
-        return new ProgressLines(progress);
+    public ProgressChannel progressLines() {
+        return new ProgressChannel(progressJob);
     }
 
     /** Whether it may still remove older backups, which it does after releasing the disks. */
     public boolean isActive() {
-        return !isFinished && (fault.isEmpty() || isPruning);
+        return !isFinished && (abortReason.isEmpty() || isPruning);
     }
 
-    private void abort(String why) {
-        fault = why;
+    private void abort(String reason) {
+        abortReason = reason;
     }
 
-    private boolean isNextToDisks() {
-        return Path.of(job.order().folder()).startsWith(settings.disksDir().toAbsolutePath());
+    private boolean isInDisksDirectory() {
+        return Path.of(job.parameters().directory()).startsWith(settings.disksDir().toAbsolutePath());
     }
 
     private void run(Map<String, RawDisk> disks, RemovalGuard guard, BulkQueue queue) {
         Thread.ofVirtual().name("backup-stall").start(this::watchForStall);
-        if (isNextToDisks()) {
+        if (isInDisksDirectory()) {
             Thread.ofPlatform()
                     .daemon()
                     .name("backup-space")
-                    .start(() -> HeldSnapshot.watchRoom(settings, ended, this::abort));
+                    .start(() -> SnapshotHandle.watchFreeSpace(settings, runExited, this::abort));
         }
-        try (var admitted = enter(queue)) {
-            slot.complete(admitted);
+        try (var acquiredSlot = acquireSlot(queue)) {
+            queueSlot.complete(acquiredSlot);
             writer.assignSequence();
-            writer.removeAbandoned();
+            writer.removeAbandonedBackups();
             copy(disks);
             source.release();
-            var images = new QemuImg(settings, this::requireWanted);
+            var qemuImg = new QemuImg(settings, this::heartbeat);
             long bytes =
                     disks.keySet().stream()
-                            .mapToLong(disk -> images.dataBytes(disk, writer.image(disk)))
+                            .mapToLong(disk -> qemuImg.dataBytes(disk, writer.imagePath(disk)))
                             .sum();
             writer.complete(
                     bytes,
-                    read -> {
-                        requireWanted();
-                        news.bytes(
-                                BackupCopy.COPIED
-                                        + read.percent() * (100 - BackupCopy.COPIED) / 100,
-                                read.done(),
-                                read.total());
+                    bytesRead -> {
+                        heartbeat();
+                        reporter.reportBytes(
+                                BackupCopy.COPY_PHASE_PERCENT
+                                        + bytesRead.percent() * (100 - BackupCopy.COPY_PHASE_PERCENT) / 100,
+                                bytesRead.done(),
+                                bytesRead.total());
                     });
-            news.percent(100);
+            reporter.reportPercent(100);
             // Retention cannot be canceled once it has begun.
             isPruning = true;
             var pruned =
-                    fault.isEmpty()
+                    abortReason.isEmpty()
                             ? writer.prune(guard)
-                            : new BackupSeries.Pruned(List.of(), List.of());
+                            : new BackupSeries.PruneResult(List.of(), List.of());
             // Set before the last line, because the client's next request may follow at once.
             isFinished = true;
-            report(pruned);
+            reportSuccess(pruned);
         } catch (IOException | RuntimeException e) {
             isFinished = true;
             source.release();
             log.warn("Backup of {} failed", job.disks().vm(), e);
-            news.tell(Progress.failed(fault.isEmpty() ? explain(job, e) : fault));
+            reporter.send(ProgressLine.failed(abortReason.isEmpty() ? describeFailure(job, e) : abortReason));
             writer.discard();
         } finally {
-            ended.countDown();
+            runExited.countDown();
         }
     }
 
-    private BulkQueue.Slot enter(BulkQueue queue) {
+    private BulkQueue.Slot acquireSlot(BulkQueue queue) {
         return queue.enter(
                 BulkQueue.Urgency.BACKGROUND,
                 source.priority(),
                 "backups",
-                others -> {
-                    requireReadable();
-                    news.waitingFor(others);
+                blockingJobs -> {
+                    heartbeatAndCheckSource();
+                    reporter.reportWaiting(blockingJobs);
                 });
     }
 
     /** A hung mount blocks the backup's own thread, so this one frees what others wait for. */
     private void watchForStall() {
         try {
-            while (!ended.await(1, TimeUnit.SECONDS)) {
-                if (fault.isEmpty()
+            while (!runExited.await(1, TimeUnit.SECONDS)) {
+                if (abortReason.isEmpty()
                         && !isPruning
-                        && activeAt.isOlderThan(Tool.STALL_LIMIT)) {
-                    news.tell(Progress.failed(
+                        && lastProgressAt.isOlderThan(Tool.STALL_TIMEOUT)) {
+                    reporter.send(ProgressLine.failed(
                             "No progress for %d minutes. Check that the backup storage is responding."
-                                    .formatted(Tool.STALL_LIMIT.toMinutes())));
-                    progress.close();
+                                    .formatted(Tool.STALL_TIMEOUT.toMinutes())));
+                    progressJob.close();
                 }
             }
         } catch (InterruptedException e) {
@@ -214,33 +214,33 @@ public final class Backup {
     }
 
     /** Notes that the work goes on, and ends it if it was aborted. */
-    private void requireWanted() {
-        if (!fault.isEmpty()) {
-            throw new HypervisorException(fault, false);
+    private void heartbeat() {
+        if (!abortReason.isEmpty()) {
+            throw new HypervisorException(abortReason, false);
         }
-        activeAt = TimeMark.now();
-        if (touchedAt.isOlderThan(TOUCH_INTERVAL)) {
-            touchedAt = activeAt;
+        lastProgressAt = TimeMark.now();
+        if (lastTouchedAt.isOlderThan(DIRECTORY_TOUCH_INTERVAL)) {
+            lastTouchedAt = lastProgressAt;
             writer.touch();
         }
     }
 
-    private void requireReadable() {
-        requireWanted();
+    private void heartbeatAndCheckSource() {
+        heartbeat();
         source.requireUnchanged();
     }
 
     private void copy(Map<String, RawDisk> disks) throws IOException {
         try {
-            new BackupCopy(settings, writer, news, this::requireReadable).run(disks);
+            new BackupCopy(settings, writer, reporter, this::heartbeatAndCheckSource).run(disks);
         } catch (HypervisorException e) {
-            requireReadable();
+            heartbeatAndCheckSource();
             source.diagnose().ifPresent(this::abort);
             throw e;
         }
     }
 
-    private void report(BackupSeries.Pruned pruned) {
+    private void reportSuccess(BackupSeries.PruneResult pruned) {
         var result =
                 Map.of(
                         "server", job.disks().server().value(),
@@ -249,26 +249,26 @@ public final class Backup {
                         "fileSystem", mount.fileSystem(),
                         "removed", pruned.removed());
         var warning = pruned.warnings().stream().limit(MAX_WARNINGS).reduce((a, b) -> a + "; " + b);
-        news.tell(Progress.succeeded(result).withWarning(warning));
+        reporter.send(ProgressLine.succeeded(result).withWarning(warning));
     }
 
-    private static String explain(BackupJob job, Exception failure) {
-        var why = String.valueOf(failure.getMessage());
-        var target = Path.of(job.order().folder()).resolveSibling("");
+    private static String describeFailure(BackupJob job, Exception failure) {
+        var reason = String.valueOf(failure.getMessage());
+        var target = Path.of(job.parameters().directory()).resolveSibling("");
         // Neither Java nor qemu-img reports the error number.
-        if (why.contains("No space left") || why.contains("quota exceeded")) {
+        if (reason.contains("No space left") || reason.contains("quota exceeded")) {
             return "Not enough free space in %s on %s. Free up space or choose another directory. Older backups are removed only after the new one is complete."
                     .formatted(target, job.disks().server());
         }
         return failure instanceof IOException
-                ? "Cannot access %s. Check that %s is mounted and writable.".formatted(why, target)
-                : why;
+                ? "Cannot access %s. Check that %s is mounted and writable.".formatted(reason, target)
+                : reason;
     }
 
     /** The client is gone, or has read the last line. */
     private void cancel() {
         abort("The backup was canceled.");
-        var _ = slot.thenAccept(BulkQueue.Slot::close);
+        var _ = queueSlot.thenAccept(BulkQueue.Slot::close);
         source.release();
     }
 }

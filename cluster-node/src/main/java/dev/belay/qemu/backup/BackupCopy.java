@@ -1,9 +1,9 @@
 package dev.belay.qemu.backup;
 
-import dev.belay.backup.BackgroundCheck;
+import dev.belay.backup.BackgroundVerification;
 import dev.belay.backup.BackupWriter;
-import dev.belay.job.Progress;
-import dev.belay.job.StepNews;
+import dev.belay.job.ProgressLine;
+import dev.belay.job.ProgressStream;
 import dev.belay.model.ByteCount;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
@@ -21,48 +21,48 @@ import java.util.function.LongConsumer;
  */
 final class BackupCopy {
     /** The percentage at which the disks are copied. The rest is for the checksums. */
-    static final int COPIED = 90;
+    static final int COPY_PHASE_PERCENT = 90;
 
-    private record Disk(String name, RawDisk source, DataMap data) {}
+    private record Disk(String name, RawDisk source, DataMap dataMap) {}
 
     private final BackupWriter writer;
     private final BackupImages images;
-    private final StepNews news;
-    private final Runnable check;
+    private final ProgressStream reporter;
+    private final Runnable checkCanceled;
 
-    /** Calls {@code check} several times a second, which throws to cancel the work. */
-    BackupCopy(QemuSettings settings, BackupWriter writer, StepNews news, Runnable check) {
+    /** Calls {@code checkCanceled} several times a second, which throws to cancel the work. */
+    BackupCopy(QemuSettings settings, BackupWriter writer, ProgressStream reporter, Runnable checkCanceled) {
         this.writer = writer;
-        this.images = new BackupImages(settings, check);
-        this.news = news;
-        this.check = check;
+        this.images = new BackupImages(settings, checkCanceled);
+        this.reporter = reporter;
+        this.checkCanceled = checkCanceled;
     }
 
     void run(Map<String, RawDisk> sources) throws IOException {
-        news.bytes(0, 0);
+        reporter.reportBytes(0, 0);
         var disks = new ArrayList<Disk>();
         for (var source : new TreeMap<>(sources).entrySet()) {
-            disks.add(new Disk(source.getKey(), source.getValue(), images.map(source.getValue())));
+            disks.add(new Disk(source.getKey(), source.getValue(), images.readDataMap(source.getValue())));
         }
         writer.chooseParent();
-        var damage = copyAndVerify(disks);
+        var damage = copyAndVerifyChain(disks);
         if (damage.isPresent()) {
-            news.tell(Progress.ofWarning(damage.get()));
+            reporter.send(ProgressLine.ofWarning(damage.get()));
             copy(disks);
         }
     }
 
     /** Returns the damage to the chain, which makes what was copied worthless. */
-    private Optional<String> copyAndVerify(List<Disk> disks) throws IOException {
-        try (var chain = new BackgroundCheck(writer::verifyParent)) {
+    private Optional<String> copyAndVerifyChain(List<Disk> disks) throws IOException {
+        try (var chainCheck = new BackgroundVerification(writer::verifyParent)) {
             boolean changed;
             try {
                 changed = copy(disks);
             } catch (HypervisorException e) {
                 // qemu-img may have been the first to run into the damage.
-                return Optional.of(chain.await(this::verifying).orElseThrow(() -> e));
+                return Optional.of(chainCheck.await(this::reportVerification).orElseThrow(() -> e));
             }
-            var damage = chain.await(this::verifying);
+            var damage = chainCheck.await(this::reportVerification);
             if (!changed && damage.isEmpty()) {
                 writer.markUnchanged();
             }
@@ -70,34 +70,34 @@ final class BackupCopy {
         }
     }
 
-    private void verifying(ByteCount bytes) {
-        check.run();
-        news.bytes(COPIED, bytes.done(), bytes.total());
+    private void reportVerification(ByteCount bytes) {
+        checkCanceled.run();
+        reporter.reportBytes(COPY_PHASE_PERCENT, bytes.done(), bytes.total());
     }
 
     /** Returns whether any disk differs from its base. */
     private boolean copy(List<Disk> disks) throws IOException {
-        long total = disks.stream().mapToLong(disk -> disk.data().dataBytes()).sum();
+        long total = disks.stream().mapToLong(disk -> disk.dataMap().dataBytes()).sum();
         long copied = 0;
         boolean changed = false;
         for (var disk : disks) {
-            long before = copied;
+            long copiedBefore = copied;
             LongConsumer progress =
                     bytes ->
-                            news.bytes(
-                                    new ByteCount(before + bytes, total).percent() * COPIED / 100,
-                                    before + bytes,
+                            reporter.reportBytes(
+                                    new ByteCount(copiedBefore + bytes, total).percent() * COPY_PHASE_PERCENT / 100,
+                                    copiedBefore + bytes,
                                     total);
-            var image = writer.image(disk.name());
-            var base = writer.base(disk.name());
+            var image = writer.imagePath(disk.name());
+            var base = writer.backingImage(disk.name());
             if (base.isPresent()) {
                 changed |=
-                        images.saveChanges(disk.source(), disk.data(), base.get(), image, progress);
+                        images.saveChanges(disk.source(), disk.dataMap(), base.get(), image, progress);
             } else {
-                images.save(disk.source(), disk.data(), image, progress);
+                images.save(disk.source(), disk.dataMap(), image, progress);
                 changed = true;
             }
-            copied += disk.data().dataBytes();
+            copied += disk.dataMap().dataBytes();
         }
         return changed;
     }

@@ -12,36 +12,36 @@ import java.util.function.LongConsumer;
 /** Writes the compressed images of a backup with qemu-img. Blocks. */
 final class BackupImages {
     /** Up to here, qcow2's tables can address 4 KiB clusters. */
-    private static final long SMALL_CLUSTERS_UP_TO = 4L << 40;
+    private static final long SMALL_CLUSTER_MAX_DISK_BYTES = 4L << 40;
 
     private static final String ZSTD = "compression_type=zstd";
 
     private final QemuSettings settings;
-    private final Runnable check;
+    private final Runnable checkCanceled;
 
-    /** Calls {@code check} several times a second, which throws to cancel the work. */
-    BackupImages(QemuSettings settings, Runnable check) {
+    /** Calls {@code checkCanceled} several times a second, which throws to cancel the work. */
+    BackupImages(QemuSettings settings, Runnable checkCanceled) {
         this.settings = settings;
-        this.check = check;
+        this.checkCanceled = checkCanceled;
     }
 
-    DataMap map(RawDisk disk) throws IOException {
-        return map(disk.name(), "raw");
+    DataMap readDataMap(RawDisk disk) throws IOException {
+        return readDataMap(disk.jsonFileName(), "raw");
     }
 
-    private DataMap map(String image, String format) throws IOException {
+    private DataMap readDataMap(String image, String format) throws IOException {
         var map = new DataMap();
         var command = command("map", "-U", "--output=json", "-f", format, image);
-        run(command.readingExtents(map::add), _ -> {});
+        run(command.toExtentReadingTool(map::add), _ -> {});
         return map;
     }
 
     /** Saves a whole disk, and reports how many of its data bytes are done. */
-    void save(RawDisk disk, DataMap data, Path to, LongConsumer progress) throws IOException {
+    void save(RawDisk disk, DataMap dataMap, Path target, LongConsumer progress) throws IOException {
         var convert =
                 command("convert", "-p", "-U", "-c", "-o", ZSTD, "-t", "writeback")
-                        .with("-f", "raw", "-O", "qcow2", disk.name(), to.toString());
-        run(convert.tool(), status -> progress.accept(status.bytesOf(data.dataBytes())));
+                        .with("-f", "raw", "-O", "qcow2", disk.jsonFileName(), target.toString());
+        run(convert.toTool(), status -> progress.accept(status.processedBytes(dataMap.dataBytes())));
     }
 
     /**
@@ -51,48 +51,48 @@ final class BackupImages {
      * @param base relative to the new file
      * @return whether anything differs
      */
-    boolean saveChanges(RawDisk disk, DataMap data, Path base, Path to, LongConsumer progress)
+    boolean saveChanges(RawDisk disk, DataMap dataMap, Path base, Path target, LongConsumer progress)
             throws IOException {
-        var earlier = map(to.resolveSibling(base).toString(), "qcow2");
-        var chunks = data.union(earlier);
-        long compared =
-                Math.clamp((long) chunks.cardinality() << DataMap.CHUNK_BITS, 1, data.size());
-        var ranges = Path.of(to + ".ranges.qcow2");
+        var baseMap = readDataMap(target.resolveSibling(base).toString(), "qcow2");
+        var chunks = dataMap.union(baseMap);
+        long comparedBytes =
+                Math.clamp((long) chunks.cardinality() << DataMap.CHUNK_BITS, 1, dataMap.size());
+        var rangeImage = Path.of(target + ".ranges.qcow2");
         try {
-            var source = RangeImage.write(ranges, disk, data.size(), chunks, base);
+            var source = RangeImage.write(rangeImage, disk, dataMap.size(), chunks, base);
             // Guests write 4 KiB blocks; larger clusters would save their neighbors, too.
-            var options = ZSTD + (data.size() <= SMALL_CLUSTERS_UP_TO ? ",cluster_size=4096" : "");
+            var options = ZSTD + (dataMap.size() <= SMALL_CLUSTER_MAX_DISK_BYTES ? ",cluster_size=4096" : "");
             var create =
                     command("create", "-q", "-u", "-f", "qcow2", "-o", options, "-F", "qcow2")
-                            .with("-b", source, to.toString(), Long.toString(data.size()));
-            run(create.tool(), _ -> {});
-            long empty = Files.size(to);
+                            .with("-b", source, target.toString(), Long.toString(dataMap.size()));
+            run(create.toTool(), _ -> {});
+            long emptyImageBytes = Files.size(target);
             run(
                     command("rebase", "-p", "-c", "-t", "writeback", "-f", "qcow2", "-F", "qcow2")
-                            .with("-b", base.toString(), to.toString())
-                            .tool(),
+                            .with("-b", base.toString(), target.toString())
+                            .toTool(),
                     status -> {
                         // rebase counts only what it compares, but as a part of the whole disk.
-                        double done = Math.min(1, (double) status.bytesOf(data.size()) / compared);
-                        progress.accept((long) (done * data.dataBytes()));
+                        double fractionDone = Math.min(1, (double) status.processedBytes(dataMap.size()) / comparedBytes);
+                        progress.accept((long) (fractionDone * dataMap.dataBytes()));
                     });
-            return Files.size(to) > empty || earlier.size() != data.size();
+            return Files.size(target) > emptyImageBytes || baseMap.size() != dataMap.size();
         } finally {
-            Files.deleteIfExists(ranges);
+            Files.deleteIfExists(rangeImage);
         }
     }
 
     private QemuImgCommand command(String... arguments) {
-        return QemuImgCommand.of(settings, arguments).nice("-n", "10");
+        return QemuImgCommand.of(settings, arguments).withLowPriority("-n", "10");
     }
 
     private void run(Tool tool, Tool.Listener listener) throws IOException {
         var result =
                 tool.run(status -> {
-                    check.run();
-                    listener.running(status);
+                    checkCanceled.run();
+                    listener.onProgress(status);
                 });
-        if (!result.ok()) {
+        if (!result.isSuccess()) {
             // Each request in flight repeats the first error.
             throw new HypervisorException(
                     "The disk could not be saved: "
@@ -100,7 +100,7 @@ final class BackupImages {
                                     .strip()
                                     .lines()
                                     .findFirst()
-                                    .orElseGet(result::complaint),
+                                    .orElseGet(result::errorMessage),
                     true);
         }
     }

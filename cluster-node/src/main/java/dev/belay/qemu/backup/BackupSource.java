@@ -10,10 +10,10 @@ public interface BackupSource {
     /**
      * Fixes the point in time.
      *
-     * @param abort gets the reason if the disks cannot be provided any longer
+     * @param onUnavailable gets the reason if the disks cannot be provided any longer
      * @return the disks by name
      */
-    Map<String, RawDisk> open(Consumer<String> abort) throws IOException;
+    Map<String, RawDisk> open(Consumer<String> onUnavailable) throws IOException;
 
     /** Fails if what was read so far may not be from that point in time. */
     void requireUnchanged();

@@ -1,7 +1,7 @@
 package dev.belay.qemu.backup;
 
 import dev.belay.decision.backup.BackupJob;
-import dev.belay.decision.backup.MountRule;
+import dev.belay.decision.backup.BackupMountCheck;
 import dev.belay.qemu.host.Mounts;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -29,28 +29,28 @@ final class BackupTarget {
          * Finds the mount that holds a path without links, in the lines of /proc/self/mountinfo.
          */
         static Mount of(Path path, List<String> mountInfo) {
-            var found = new Mount("/", "unknown");
+            var bestMatch = new Mount("/", "unknown");
             for (var line : mountInfo) {
                 var fields =
                         Stream.of(line.split(" ", -1))
                                 .map(field -> field.replace("\\040", " "))
                                 .toList();
-                int dash = fields.indexOf("-");
-                if (dash > 4
-                        && fields.size() > dash + 2
+                int separatorIndex = fields.indexOf("-");
+                if (separatorIndex > 4
+                        && fields.size() > separatorIndex + 2
                         && path.startsWith(fields.get(4))
-                        && fields.get(4).length() >= found.point().length()) {
+                        && fields.get(4).length() >= bestMatch.point().length()) {
                     var subdirectory = fields.get(3).equals("/") ? "" : "[" + fields.get(3) + "]";
-                    found =
+                    bestMatch =
                             new Mount(
                                     fields.get(4),
-                                    fields.get(dash + 1)
+                                    fields.get(separatorIndex + 1)
                                             + " "
-                                            + fields.get(dash + 2)
+                                            + fields.get(separatorIndex + 2)
                                             + subdirectory);
                 }
             }
-            return found;
+            return bestMatch;
         }
     }
 
@@ -58,61 +58,61 @@ final class BackupTarget {
     static Mount check(Path target, BackupJob job) throws IOException {
         // Looking inside triggers an automount.
         if (!target.isAbsolute() || !Files.isDirectory(target.resolve("."))) {
-            throw refusal(
+            throw unusableTargetError(
                     "directory %s does not exist. Mount the backup storage or create the directory"
                             .formatted(target));
         }
-        var real = target.toRealPath();
+        var realPath = target.toRealPath();
         var mount =
                 Mount.of(
-                        real,
+                        realPath,
                         new String(
                                         Files.readAllBytes(Path.of("/proc/self/mountinfo")),
                                         StandardCharsets.UTF_8)
                                 .lines()
                                 .toList());
-        if (job.history().filter(known -> known.options().acceptMount()).isEmpty()) {
-            Mounts.now()
-                    .missing(real)
-                    .ifPresent(point -> {
-                        throw refusal(
+        if (job.history().filter(history -> history.options().acceptMount()).isEmpty()) {
+            Mounts.read()
+                    .findMissingMount(realPath)
+                    .ifPresent(mountPoint -> {
+                        throw unusableTargetError(
                                 "%s is listed in /etc/fstab, but is not mounted. Mount it"
-                                        .formatted(point));
+                                        .formatted(mountPoint));
                     });
-            var rule = rule(target, mount);
-            var changed =
+            var mountCheck = mountCheck(target, mount);
+            var problem =
                     job.history()
-                            .flatMap(known ->
-                                    rule.scheduleLost(known)
+                            .flatMap(history ->
+                                    mountCheck.checkEarlierBackupsExist(history)
                                             .or(() ->
-                                                    rule.changed(
+                                                    mountCheck.checkMountUnchanged(
                                                             job.disks().server(),
-                                                            known.previous())));
-            if (changed.isPresent()) {
-                throw refusal(changed.get());
+                                                            history.previous())));
+            if (problem.isPresent()) {
+                throw unusableTargetError(problem.get());
             }
         }
         if (!Files.isWritable(target)) {
             throw mount.point().equals("/")
-                    ? refusal(
+                    ? unusableTargetError(
                             "%s is write-protected, and nothing is mounted there. Mount the backup storage, or make the directory writable"
                                     .formatted(target))
-                    : refusal(
+                    : unusableTargetError(
                             "%s (%s) is not writable. Mount it read-write, and give root write access (NFS: no_root_squash)"
                                     .formatted(target, mount.fileSystem()));
         }
         return mount;
     }
 
-    static MountRule rule(Path target, Mount now) {
-        return new MountRule(
+    static BackupMountCheck mountCheck(Path target, Mount currentMount) {
+        return new BackupMountCheck(
                 target.toString(),
-                now.point(),
-                now.fileSystem(),
+                currentMount.point(),
+                currentMount.fileSystem(),
                 path -> Files.isDirectory(Path.of(path)));
     }
 
-    private static HypervisorException refusal(String message) {
+    private static HypervisorException unusableTargetError(String message) {
         return new HypervisorException(message + ".", true);
     }
 }

@@ -44,8 +44,8 @@ final class DataMap {
 
     /** Returns the chunks of this image in which it or the other one has data. */
     BitSet union(DataMap other) {
-        var both = other.chunks.get(0, chunkAt(size - 1) + 1);
-        both.or(chunks);
-        return both;
+        var union = other.chunks.get(0, chunkAt(size - 1) + 1);
+        union.or(chunks);
+        return union;
     }
 }

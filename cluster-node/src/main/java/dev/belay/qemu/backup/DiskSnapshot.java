@@ -2,7 +2,7 @@ package dev.belay.qemu.backup;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -28,144 +28,144 @@ import java.util.stream.Collectors;
  * <p>When that file cannot take more, the snapshot breaks, and no writer notices. Blocks.
  */
 final class DiskSnapshot {
-    private static final Duration LIMIT = Duration.ofSeconds(10);
+    private static final Duration QMP_TIMEOUT = Duration.ofSeconds(10);
 
     /** Others wait while the moment is taken, a takeover perhaps. */
-    private static final Duration MOMENT = Duration.ofSeconds(2);
+    private static final Duration SNAPSHOT_TIMEOUT = Duration.ofSeconds(2);
 
     /**
      * A write that waits this many seconds for its copy breaks the snapshot. That outlasts a busy
      * disk, and is below the 30 s after which Linux guests time out.
      */
-    private static final int LONGEST_WAIT = 20;
+    private static final int COPY_BEFORE_WRITE_TIMEOUT_SECONDS = 20;
 
     private final Supplier<QmpClient> daemon;
 
     /** By their numbers in the specification. */
-    private final List<Integer> disks;
+    private final List<Integer> diskIndexes;
 
-    DiskSnapshot(Supplier<QmpClient> daemon, List<Integer> disks) {
+    DiskSnapshot(Supplier<QmpClient> daemon, List<Integer> diskIndexes) {
         this.daemon = daemon;
-        this.disks = disks;
+        this.diskIndexes = diskIndexes;
     }
 
     /** Under which name the disk can be read from the daemon's NBD server. */
-    static String export(int disk) {
-        return "snap" + disk;
+    static String exportName(int diskIndex) {
+        return "snap" + diskIndex;
     }
 
     /**
      * Makes all that the moment needs, so that it takes one command only.
      *
-     * @param keep a name that is free for a file with old bytes, on a local disk
+     * @param scratchFile a name that is free for a file with old bytes, on a local disk
      */
-    void prepare(Path keep) throws IOException {
-        forget();
-        for (var k : disks) {
-            prepare(k, keep);
+    void prepare(Path scratchFile) throws IOException {
+        remove();
+        for (var diskIndex : diskIndexes) {
+            prepare(diskIndex, scratchFile);
         }
     }
 
     /** All disks are of the same moment, which is now. */
     void take() {
-        reopen("cbw", MOMENT);
+        reopen("cbw", SNAPSHOT_TIMEOUT);
     }
 
     /** Lets the disks be read as they were then. */
-    void show() {
-        for (var k : disks) {
-            run("blockdev-add", node("snapshot-access", export(k)).put("file", "cbw" + k));
+    void addExports() {
+        for (var diskIndex : diskIndexes) {
+            run("blockdev-add", blockNodeOptions("snapshot-access", exportName(diskIndex)).put("file", "cbw" + diskIndex));
             run(
                     "block-export-add",
                     QmpClient.arguments()
                             .put("type", "nbd")
-                            .put("id", export(k))
-                            .put("node-name", export(k))
-                            .put("name", export(k)));
+                            .put("id", exportName(diskIndex))
+                            .put("node-name", exportName(diskIndex))
+                            .put("name", exportName(diskIndex)));
         }
     }
 
-    private void prepare(int k, Path keep) throws IOException {
-        long size = size(k);
-        try (var file = new RandomAccessFile(keep.toFile(), "rw")) {
+    private void prepare(int diskIndex, Path scratchFile) throws IOException {
+        long size = diskSize(diskIndex);
+        try (var file = new RandomAccessFile(scratchFile.toFile(), "rw")) {
             file.setLength(size);
-            run("blockdev-add", node("file", "kept" + k).put("filename", keep.toString()));
+            run("blockdev-add", blockNodeOptions("file", "kept" + diskIndex).put("filename", scratchFile.toString()));
         } finally {
-            Files.deleteIfExists(keep);
+            Files.deleteIfExists(scratchFile);
         }
         run(
                 "blockdev-add",
-                node("copy-before-write", "cbw" + k)
-                        .put("file", "lock" + k)
-                        .put("target", "kept" + k)
+                blockNodeOptions("copy-before-write", "cbw" + diskIndex)
+                        .put("file", "lock" + diskIndex)
+                        .put("target", "kept" + diskIndex)
                         .put("on-cbw-error", "break-snapshot")
-                        .put("cbw-timeout", LONGEST_WAIT));
+                        .put("cbw-timeout", COPY_BEFORE_WRITE_TIMEOUT_SECONDS));
     }
 
-    private long size(int k) {
-        return nodes().valueStream()
-                .filter(node -> node.path("node-name").asText().equals("leg" + k))
-                .mapToLong(node -> node.path("image").path("virtual-size").asLong())
+    private long diskSize(int diskIndex) {
+        return queryBlockNodes().valueStream()
+                .filter(blockNode -> blockNode.path("node-name").asText().equals("leg" + diskIndex))
+                .mapToLong(blockNode -> blockNode.path("image").path("virtual-size").asLong())
                 .findFirst()
                 .orElseThrow(() ->
                         new HypervisorException(
-                                "The storage daemon has no disk " + k + ".", false));
+                                "The storage daemon has no disk " + diskIndex + ".", false));
     }
 
     /** Takes away all that is left of a snapshot, also of one by an earlier process of the node. */
-    void forget() {
-        for (var k : disks) {
-            if (exports().contains(export(k))) {
+    void remove() {
+        for (var diskIndex : diskIndexes) {
+            if (queryExportIds().contains(exportName(diskIndex))) {
                 run(
                         "block-export-del",
-                        QmpClient.arguments().put("id", export(k)).put("mode", "hard"));
+                        QmpClient.arguments().put("id", exportName(diskIndex)).put("mode", "hard"));
             }
         }
-        if (!Waiting.until(
-                LIMIT, () -> disks.stream().noneMatch(k -> exports().contains(export(k))))) {
+        if (!Await.until(
+                QMP_TIMEOUT, () -> diskIndexes.stream().noneMatch(diskIndex -> queryExportIds().contains(exportName(diskIndex))))) {
             throw new HypervisorException(
                     "The storage daemon is still exporting a previous snapshot.", false);
         }
-        var there = names(nodes());
-        disks.forEach(k -> remove(there, export(k)));
-        if (disks.stream().anyMatch(k -> there.contains("cbw" + k))) {
-            reopen("lock", LIMIT);
+        var nodeNames = nodeNamesOf(queryBlockNodes());
+        diskIndexes.forEach(diskIndex -> removeNodeIfPresent(nodeNames, exportName(diskIndex)));
+        if (diskIndexes.stream().anyMatch(diskIndex -> nodeNames.contains("cbw" + diskIndex))) {
+            reopen("lock", QMP_TIMEOUT);
         }
-        disks.forEach(k -> remove(there, "cbw" + k));
-        disks.forEach(k -> remove(there, "kept" + k));
+        diskIndexes.forEach(diskIndex -> removeNodeIfPresent(nodeNames, "cbw" + diskIndex));
+        diskIndexes.forEach(diskIndex -> removeNodeIfPresent(nodeNames, "kept" + diskIndex));
     }
 
-    private void remove(Set<String> there, String node) {
-        if (there.contains(node)) {
-            run("blockdev-del", QmpClient.arguments().put("node-name", node));
+    private void removeNodeIfPresent(Set<String> nodeNames, String nodeName) {
+        if (nodeNames.contains(nodeName)) {
+            run("blockdev-del", QmpClient.arguments().put("node-name", nodeName));
         }
     }
 
     /** In one command, so that it is one moment for all disks. */
-    private void reopen(String below, Duration limit) {
+    private void reopen(String childPrefix, Duration timeout) {
         var arguments = QmpClient.arguments();
         var options = arguments.putArray("options");
-        for (var k : disks) {
-            options.add(node("raw", "leg" + k).put("file", below + k).put("discard", "unmap"));
+        for (var diskIndex : diskIndexes) {
+            options.add(blockNodeOptions("raw", "leg" + diskIndex).put("file", childPrefix + diskIndex).put("discard", "unmap"));
         }
-        run("blockdev-reopen", arguments, limit);
+        run("blockdev-reopen", arguments, timeout);
     }
 
-    private static ObjectNode node(String driver, String name) {
+    private static ObjectNode blockNodeOptions(String driver, String name) {
         return QmpClient.arguments().put("driver", driver).put("node-name", name);
     }
 
-    private JsonNode nodes() {
+    private JsonNode queryBlockNodes() {
         return run("query-named-block-nodes", QmpClient.arguments());
     }
 
-    private static Set<String> names(JsonNode nodes) {
+    private static Set<String> nodeNamesOf(JsonNode nodes) {
         return nodes.valueStream()
                 .map(node -> node.path("node-name").asText())
                 .collect(Collectors.toSet());
     }
 
-    private Set<String> exports() {
+    private Set<String> queryExportIds() {
         return run("query-block-exports", QmpClient.arguments())
                 .valueStream()
                 .map(export -> export.path("id").asText())
@@ -173,10 +173,10 @@ final class DiskSnapshot {
     }
 
     private JsonNode run(String command, ObjectNode arguments) {
-        return run(command, arguments, LIMIT);
+        return run(command, arguments, QMP_TIMEOUT);
     }
 
-    private JsonNode run(String command, ObjectNode arguments, Duration limit) {
-        return Waiting.reply(daemon.get().execute(command, arguments, limit));
+    private JsonNode run(String command, ObjectNode arguments, Duration timeout) {
+        return Await.result(daemon.get().execute(command, arguments, timeout));
     }
 }

@@ -16,7 +16,7 @@ import java.util.stream.Collectors;
  */
 public final class OfflineSource implements BackupSource {
     private final Map<String, Path> files;
-    private final Map<Path, Map<String, Object>> stamps;
+    private final Map<Path, Map<String, Object>> initialAttributes;
     private final int priority;
     private final Runnable onRelease;
     private final AtomicBoolean released = new AtomicBoolean();
@@ -29,22 +29,22 @@ public final class OfflineSource implements BackupSource {
         this.priority = priority;
         this.files = Map.copyOf(files);
         this.onRelease = onRelease;
-        this.stamps = stamps(files);
+        this.initialAttributes = readAttributes(files);
     }
 
-    private static Map<Path, Map<String, Object>> stamps(Map<String, Path> files)
+    private static Map<Path, Map<String, Object>> readAttributes(Map<String, Path> files)
             throws IOException {
-        var stamps = new HashMap<Path, Map<String, Object>>();
+        var attributes = new HashMap<Path, Map<String, Object>>();
         for (var file : files.values()) {
             if (Files.exists(file)) {
-                stamps.put(file, Files.readAttributes(file, "unix:ino,ctime,size"));
+                attributes.put(file, Files.readAttributes(file, "unix:ino,ctime,size"));
             }
         }
-        return stamps;
+        return attributes;
     }
 
     @Override
-    public Map<String, RawDisk> open(Consumer<String> abort) {
+    public Map<String, RawDisk> open(Consumer<String> onUnavailable) {
         return files.entrySet().stream()
                 .collect(
                         Collectors.toMap(Map.Entry::getKey, file -> RawDisk.file(file.getValue())));
@@ -52,16 +52,16 @@ public final class OfflineSource implements BackupSource {
 
     @Override
     public void requireUnchanged() {
-        if (isChanged()) {
+        if (haveFilesChanged()) {
             throw new HypervisorException(
                     "The VM was started or its disks were modified during the backup. Run the backup again.",
                     false);
         }
     }
 
-    private boolean isChanged() {
+    private boolean haveFilesChanged() {
         try {
-            return !stamps.equals(stamps(files));
+            return !initialAttributes.equals(readAttributes(files));
         } catch (IOException _) {
             return true;
         }

@@ -20,13 +20,13 @@ import java.util.Map;
  * and the L2 tables. See docs/interop/qcow2 in QEMU.
  */
 final class RangeImage {
-    private static final long CLUSTER = 1L << DataMap.CHUNK_BITS;
-    private static final long REFCOUNTS_AT = CLUSTER;
-    private static final long L1_AT = 2 * CLUSTER;
-    private static final long L2_AT = 3 * CLUSTER;
+    private static final long CLUSTER_BYTES = 1L << DataMap.CHUNK_BITS;
+    private static final long REFCOUNT_TABLE_OFFSET = CLUSTER_BYTES;
+    private static final long L1_OFFSET = 2 * CLUSTER_BYTES;
+    private static final long L2_OFFSET = 3 * CLUSTER_BYTES;
     private static final int MAGIC = 0x514649fb;
     private static final int HEADER_BYTES = 104;
-    private static final int BACKING_NAME_AT = 512;
+    private static final int BACKING_NAME_OFFSET = 512;
     private static final long EXTERNAL_DATA_FILE = 1L << 2;
     private static final long IN_USE = 1L << 63;
     private static final int ENTRIES_PER_WRITE = 8192;
@@ -40,24 +40,24 @@ final class RangeImage {
      */
     static String write(Path file, RawDisk disk, long size, BitSet chunks, Path base)
             throws IOException {
-        int tables = Math.toIntExact(Math.ceilDiv(size, CLUSTER * (CLUSTER / Long.BYTES)));
+        int l2TableCount = Math.toIntExact(Math.ceilDiv(size, CLUSTER_BYTES * (CLUSTER_BYTES / Long.BYTES)));
         try (var out = new RandomAccessFile(file.toFile(), "rw")) {
             out.setLength(0);
-            out.write(header(size, tables, base));
-            out.seek(L1_AT);
-            for (int table = 0; table < tables; table++) {
-                out.writeLong(IN_USE | (L2_AT + table * CLUSTER));
+            out.write(header(size, l2TableCount, base));
+            out.seek(L1_OFFSET);
+            for (int table = 0; table < l2TableCount; table++) {
+                out.writeLong(IN_USE | (L2_OFFSET + table * CLUSTER_BYTES));
             }
-            out.seek(L2_AT);
+            out.seek(L2_OFFSET);
             var entries = ByteBuffer.allocate(ENTRIES_PER_WRITE * Long.BYTES);
-            for (int first = 0; first < chunks.length(); first += ENTRIES_PER_WRITE) {
+            for (int firstChunk = 0; firstChunk < chunks.length(); firstChunk += ENTRIES_PER_WRITE) {
                 entries.clear();
-                for (int chunk = first; entries.hasRemaining(); chunk++) {
-                    entries.putLong(chunks.get(chunk) ? IN_USE | (chunk * CLUSTER) : 0);
+                for (int chunk = firstChunk; entries.hasRemaining(); chunk++) {
+                    entries.putLong(chunks.get(chunk) ? IN_USE | (chunk * CLUSTER_BYTES) : 0);
                 }
                 out.write(entries.array());
             }
-            out.setLength(L2_AT + tables * CLUSTER);
+            out.setLength(L2_OFFSET + l2TableCount * CLUSTER_BYTES);
         }
         return "json:"
                 + StoredJson.MAPPER.writeValueAsString(
@@ -68,19 +68,19 @@ final class RangeImage {
                                 "backing", Map.of("driver", "qcow2")));
     }
 
-    private static byte[] header(long size, int tables, Path base) {
+    private static byte[] header(long size, int l2TableCount, Path base) {
         var name = base.toString().getBytes(StandardCharsets.UTF_8);
-        var header = ByteBuffer.allocate(BACKING_NAME_AT + name.length);
+        var header = ByteBuffer.allocate(BACKING_NAME_OFFSET + name.length);
         header.putInt(MAGIC).putInt(3); // The format's version.
-        header.putLong(BACKING_NAME_AT).putInt(name.length);
+        header.putLong(BACKING_NAME_OFFSET).putInt(name.length);
         header.putInt(DataMap.CHUNK_BITS).putLong(size);
         header.putInt(0); // No encryption.
-        header.putInt(tables).putLong(L1_AT);
-        header.putLong(REFCOUNTS_AT).putInt(1);
+        header.putInt(l2TableCount).putLong(L1_OFFSET);
+        header.putLong(REFCOUNT_TABLE_OFFSET).putInt(1);
         header.putInt(0).putLong(0); // No snapshots.
         header.putLong(EXTERNAL_DATA_FILE).putLong(0).putLong(0); // The feature bits.
         header.putInt(4); // 16-bit refcounts.
         header.putInt(HEADER_BYTES);
-        return header.put(BACKING_NAME_AT, name).array();
+        return header.put(BACKING_NAME_OFFSET, name).array();
     }
 }

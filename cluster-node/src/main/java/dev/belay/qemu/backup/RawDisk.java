@@ -13,20 +13,20 @@ import java.util.Map;
 public record RawDisk(Map<String, Object> options) {
     /** Takes no lock, which would keep the VM from starting. */
     static RawDisk file(Path file) {
-        return over(Map.of("driver", "file", "filename", file.toString(), "locking", "off"));
+        return ofProtocol(Map.of("driver", "file", "filename", file.toString(), "locking", "off"));
     }
 
     static RawDisk nbd(String host, int port, String export) {
         var server = Map.of("type", "inet", "host", host, "port", Integer.toString(port));
-        return over(Map.of("driver", "nbd", "server", server, "export", export));
+        return ofProtocol(Map.of("driver", "nbd", "server", server, "export", export));
     }
 
-    private static RawDisk over(Map<String, Object> protocol) {
+    private static RawDisk ofProtocol(Map<String, Object> protocol) {
         return new RawDisk(Map.of("driver", "raw", "file", protocol));
     }
 
     /** Returns the name under which qemu-img opens it. */
-    String name() throws IOException {
+    String jsonFileName() throws IOException {
         return "json:" + StoredJson.MAPPER.writeValueAsString(options);
     }
 }

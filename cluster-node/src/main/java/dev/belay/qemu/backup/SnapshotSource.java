@@ -3,7 +3,7 @@ package dev.belay.qemu.backup;
 import dev.belay.model.DiskKind;
 import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.replica.Grant;
+import dev.belay.qemu.replica.AccessGrant;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
@@ -18,59 +18,59 @@ import java.util.stream.Collectors;
 /** Reads the disks of a running replica through a snapshot in its storage daemon. */
 public final class SnapshotSource implements BackupSource {
     /** Runs an action while nothing else happens to the VM's disks. */
-    public interface Exclusive {
+    public interface ExclusiveExecutor {
         void run(Runnable action) throws IOException;
     }
 
     private final QemuSettings settings;
     private final Replica replica;
-    private final Exclusive exclusive;
+    private final ExclusiveExecutor executor;
     private final DiskSnapshot snapshot;
-    private final HeldSnapshot held;
-    private final CompletableFuture<String> aborted = new CompletableFuture<>();
+    private final SnapshotHandle handle;
+    private final CompletableFuture<String> abortReason = new CompletableFuture<>();
 
     /**
      * @param onRelease runs once, when the snapshot is gone
      */
     public SnapshotSource(
-            QemuSettings settings, Replica replica, Exclusive exclusive, Runnable onRelease) {
+            QemuSettings settings, Replica replica, ExclusiveExecutor executor, Runnable onRelease) {
         this.settings = settings;
         this.replica = replica;
-        this.exclusive = exclusive;
-        snapshot = new DiskSnapshot(replica::storageQmp, replica.manifest().spec().mirroredDisks());
-        held = new HeldSnapshot(settings, replica, snapshot, aborted::complete, onRelease);
+        this.executor = executor;
+        snapshot = new DiskSnapshot(replica::storageQmp, replica.manifest().spec().mirroredDiskIndexes());
+        handle = new SnapshotHandle(settings, replica, snapshot, abortReason::complete, onRelease);
     }
 
     @Override
-    public Map<String, RawDisk> open(Consumer<String> abort) throws IOException {
-        var _ = aborted.thenAccept(abort);
+    public Map<String, RawDisk> open(Consumer<String> onUnavailable) throws IOException {
+        var _ = abortReason.thenAccept(onUnavailable);
         requireUnchanged();
-        HeldSnapshot.refuseWithoutRoom(settings);
-        var kept =
+        SnapshotHandle.requireFreeSpace(settings);
+        var scratchFile =
                 settings.disksDir()
                         .resolve(
                                 "%s.%s.old"
-                                        .formatted(replica.right().vm(), replica.right().epoch()));
-        replica.files().grants(ReplicaFiles.Role.STORAGE).set("backup", List.of(Grant.write(kept)));
-        snapshot.prepare(kept);
-        exclusive.run(snapshot::take);
-        snapshot.show();
+                                        .formatted(replica.runRight().vm(), replica.runRight().epoch()));
+        replica.files().grants(ReplicaFiles.Role.STORAGE).set("backup", List.of(AccessGrant.write(scratchFile)));
+        snapshot.prepare(scratchFile);
+        executor.run(snapshot::take);
+        snapshot.addExports();
         var spec = replica.manifest().spec();
-        return spec.mirroredDisks().stream()
+        return spec.mirroredDiskIndexes().stream()
                 .collect(
                         Collectors.toMap(
-                                k -> spec.disks().get(k).name(),
-                                k ->
+                                index -> spec.disks().get(index).name(),
+                                index ->
                                         RawDisk.nbd(
                                                 settings.nbdAddress(),
                                                 replica.manifest().nbdPort(),
-                                                DiskSnapshot.export(k))));
+                                                DiskSnapshot.exportName(index))));
     }
 
     @Override
     public void requireUnchanged() {
         if (!replica.isRunning()) {
-            throw new HypervisorException(interrupted(), false);
+            throw new HypervisorException(interruptedMessage(), false);
         }
         // Reading a broken snapshot fails by itself, but the daemon does not see fast-path writes.
         // A mirror gets a QEMU when its guest migrates here.
@@ -87,25 +87,25 @@ public final class SnapshotSource implements BackupSource {
     @Override
     public Optional<String> diagnose() {
         var manifest = replica.manifest();
-        for (int k : manifest.spec().mirroredDisks()) {
+        for (int index : manifest.spec().mirroredDiskIndexes()) {
             try (var disk =
                     NbdClient.open(
-                            settings.nbdAddress(), manifest.nbdPort(), DiskSnapshot.export(k))) {
+                            settings.nbdAddress(), manifest.nbdPort(), DiskSnapshot.exportName(index))) {
                 disk.read(0, 512);
             } catch (NbdClient.DiskError _) {
                 return Optional.of(
                         "The point in time was lost, because %s on %s could not buffer the blocks that the guest overwrote. Check that storage for errors, free space and overload, and try again."
-                                .formatted(settings.disksDir(), replica.right().server()));
+                                .formatted(settings.disksDir(), replica.runRight().server()));
             } catch (IOException _) {
-                return Optional.of(interrupted());
+                return Optional.of(interruptedMessage());
             }
         }
         return Optional.empty();
     }
 
-    private String interrupted() {
+    private String interruptedMessage() {
         return "It was interrupted, because VM '%1$s' was powered off, failed over or lost its disk copy on %2$s. Try again. For the cause: belay events %1$s"
-                .formatted(replica.right().vm(), replica.right().server());
+                .formatted(replica.runRight().vm(), replica.runRight().server());
     }
 
     @Override
@@ -115,6 +115,6 @@ public final class SnapshotSource implements BackupSource {
 
     @Override
     public void release() {
-        held.end();
+        handle.release();
     }
 }

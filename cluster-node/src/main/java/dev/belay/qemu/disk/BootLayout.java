@@ -23,17 +23,17 @@ public enum BootLayout {
     BIOS_ONLY,
     EITHER_OR_UNKNOWN;
 
-    private static final int HEAD = 64 * 1024;
-    private static final int SECTOR = 512;
-    private static final int BOOT_CODE = 440;
-    private static final int MBR_TABLE = 446;
-    private static final int GPT_ENTRY = 128;
-    private static final int LEGACY_BOOTABLE = 4;
-    private static final int MBR_ESP = 0xEF;
-    private static final Set<Integer> MBR_FAT =
-            Set.of(0x01, 0x04, 0x06, 0x0B, 0x0C, 0x0E, 0xEE, MBR_ESP);
-    private static final String ESP = "c12a7328-f81f-11d2-ba4b-00a0c93ec93b";
-    private static final String BIOS_BOOT = "21686148-6449-6e6f-744e-656564454649";
+    private static final int HEAD_BYTES = 64 * 1024;
+    private static final int SECTOR_BYTES = 512;
+    private static final int BOOT_CODE_BYTES = 440;
+    private static final int MBR_TABLE_OFFSET = 446;
+    private static final int GPT_ENTRY_BYTES = 128;
+    private static final int LEGACY_BOOTABLE_FLAG = 4;
+    private static final int MBR_ESP_TYPE = 0xEF;
+    private static final Set<Integer> MBR_UEFI_READABLE_TYPES =
+            Set.of(0x01, 0x04, 0x06, 0x0B, 0x0C, 0x0E, 0xEE, MBR_ESP_TYPE);
+    private static final String ESP_GUID = "c12a7328-f81f-11d2-ba4b-00a0c93ec93b";
+    private static final String BIOS_BOOT_GUID = "21686148-6449-6e6f-744e-656564454649";
 
     /** Reads the start of an image. Blocks. */
     public static BootLayout of(QemuSettings settings, String image, String format) {
@@ -42,9 +42,9 @@ public enum BootLayout {
             try {
                 var result =
                         QemuImgCommand.of(settings, "dd", "-U", "-f", format, "-O", "raw")
-                                .with("bs=" + HEAD, "count=1", "if=" + image, "of=" + head)
-                                .run(settings.patience());
-                return result.ok() ? of(Files.readAllBytes(head)) : EITHER_OR_UNKNOWN;
+                                .with("bs=" + HEAD_BYTES, "count=1", "if=" + image, "of=" + head)
+                                .run(settings.timeout());
+                return result.isSuccess() ? of(Files.readAllBytes(head)) : EITHER_OR_UNKNOWN;
             } finally {
                 Files.deleteIfExists(head);
             }
@@ -54,46 +54,46 @@ public enum BootLayout {
     }
 
     static BootLayout of(byte[] head) {
-        var disk = ByteBuffer.wrap(Arrays.copyOf(head, HEAD)).order(ByteOrder.LITTLE_ENDIAN);
-        boolean hasCode = IntStream.range(0, BOOT_CODE).anyMatch(at -> disk.get(at) != 0);
-        if (disk.getShort(SECTOR - 2) != (short) 0xAA55) {
+        var disk = ByteBuffer.wrap(Arrays.copyOf(head, HEAD_BYTES)).order(ByteOrder.LITTLE_ENDIAN);
+        boolean hasBootCode = IntStream.range(0, BOOT_CODE_BYTES).anyMatch(offset -> disk.get(offset) != 0);
+        if (disk.getShort(SECTOR_BYTES - 2) != (short) 0xAA55) {
             return EITHER_OR_UNKNOWN;
         }
-        if (new String(disk.array(), SECTOR, 8, StandardCharsets.ISO_8859_1).equals("EFI PART")) {
-            return ofGpt(disk, hasCode);
+        if (new String(disk.array(), SECTOR_BYTES, 8, StandardCharsets.ISO_8859_1).equals("EFI PART")) {
+            return ofGpt(disk, hasBootCode);
         }
-        var types =
+        var partitionTypes =
                 IntStream.range(0, 4)
-                        .map(k -> Byte.toUnsignedInt(disk.get(MBR_TABLE + 16 * k + 4)))
+                        .map(i -> Byte.toUnsignedInt(disk.get(MBR_TABLE_OFFSET + 16 * i + 4)))
                         .filter(type -> type != 0)
                         .boxed()
                         .toList();
-        if (!hasCode) {
-            return types.contains(MBR_ESP) ? UEFI_ONLY : EITHER_OR_UNKNOWN;
+        if (!hasBootCode) {
+            return partitionTypes.contains(MBR_ESP_TYPE) ? UEFI_ONLY : EITHER_OR_UNKNOWN;
         }
-        return !types.isEmpty() && types.stream().noneMatch(MBR_FAT::contains)
+        return !partitionTypes.isEmpty() && partitionTypes.stream().noneMatch(MBR_UEFI_READABLE_TYPES::contains)
                 ? BIOS_ONLY
                 : EITHER_OR_UNKNOWN;
     }
 
-    private static BootLayout ofGpt(ByteBuffer disk, boolean hasCode) {
-        int table = Math.clamp(disk.getLong(SECTOR + 72), 0, HEAD / SECTOR) * SECTOR;
-        int count = Math.clamp(disk.getInt(SECTOR + 80), 0, (HEAD - table) / GPT_ENTRY);
+    private static BootLayout ofGpt(ByteBuffer disk, boolean hasBootCode) {
+        int tableOffset = Math.clamp(disk.getLong(SECTOR_BYTES + 72), 0, HEAD_BYTES / SECTOR_BYTES) * SECTOR_BYTES;
+        int entryCount = Math.clamp(disk.getInt(SECTOR_BYTES + 80), 0, (HEAD_BYTES - tableOffset) / GPT_ENTRY_BYTES);
         var entries =
-                IntStream.range(0, count)
-                        .mapToObj(k -> disk.slice(table + k * GPT_ENTRY, GPT_ENTRY))
+                IntStream.range(0, entryCount)
+                        .mapToObj(i -> disk.slice(tableOffset + i * GPT_ENTRY_BYTES, GPT_ENTRY_BYTES))
                         .toList();
-        boolean forBios =
+        boolean hasBiosPartition =
                 entries.stream()
                         .anyMatch(entry ->
-                                isType(entry, BIOS_BOOT) || (entry.get(48) & LEGACY_BOOTABLE) != 0);
-        if (entries.stream().noneMatch(entry -> isType(entry, ESP))) {
-            return hasCode && forBios ? BIOS_ONLY : EITHER_OR_UNKNOWN;
+                                isType(entry, BIOS_BOOT_GUID) || (entry.get(48) & LEGACY_BOOTABLE_FLAG) != 0);
+        if (entries.stream().noneMatch(entry -> isType(entry, ESP_GUID))) {
+            return hasBootCode && hasBiosPartition ? BIOS_ONLY : EITHER_OR_UNKNOWN;
         }
-        if (!hasCode) {
+        if (!hasBootCode) {
             return UEFI_ONLY;
         }
-        return forBios ? EITHER_OR_UNKNOWN : PROBABLY_UEFI_ONLY;
+        return hasBiosPartition ? EITHER_OR_UNKNOWN : PROBABLY_UEFI_ONLY;
     }
 
     private static boolean isType(ByteBuffer entry, String type) {

@@ -25,7 +25,7 @@ public final class BulkQueue {
     /** An installer ISO or a cloud image should not wait for hours behind backups. */
     private static final long MIN_QUEUED_BACKGROUND_BYTES = 8L << 30;
 
-    private static final long CHECK_MILLIS = 100;
+    private static final long POLL_MILLIS = 100;
 
     private static final Comparator<Slot> HIGHEST_RANK_FIRST =
             Comparator.<Slot, Urgency>comparing(slot -> slot.urgency)
@@ -49,17 +49,17 @@ public final class BulkQueue {
     /**
      * Blocks until the job may run. The caller closes the slot when the job ends.
      *
-     * @param name the kind of job, such as "backups". Users who may not see its VM are shown this
+     * @param jobKind the kind of job, such as "backups". Users who may not see its VM are shown this
      * @param whileWaiting gets the names of the running jobs several times a second, and throws to
      *     leave the queue
      * @throws CancellationException if the thread is interrupted
      */
-    public Slot enter(Urgency urgency, int priority, String name, Consumer<String> whileWaiting) {
-        var slot = new Slot(urgency, priority, name);
+    public Slot enter(Urgency urgency, int priority, String jobKind, Consumer<String> whileWaiting) {
+        var slot = new Slot(urgency, priority, jobKind);
         add(slot);
         try {
             while (!awaitStart(slot)) {
-                whileWaiting.accept(runningNames());
+                whileWaiting.accept(describeRunningJobs());
             }
             return slot;
         } catch (RuntimeException e) {
@@ -70,10 +70,10 @@ public final class BulkQueue {
 
     /** Like {@link #enter}, but a small job starts at once and does not count as running. */
     public Slot enterIfLarge(
-            long bytes, Urgency urgency, int priority, String name, Consumer<String> whileWaiting) {
+            long bytes, Urgency urgency, int priority, String jobKind, Consumer<String> whileWaiting) {
         return isLarge(bytes, urgency)
-                ? enter(urgency, priority, name, whileWaiting)
-                : new Slot(urgency, priority, name);
+                ? enter(urgency, priority, jobKind, whileWaiting)
+                : new Slot(urgency, priority, jobKind);
     }
 
     public static boolean isLarge(long bytes, Urgency urgency) {
@@ -101,19 +101,19 @@ public final class BulkQueue {
     }
 
     private boolean mayStart(Slot slot) {
-        long ahead =
+        long sameOrHigherRank =
                 running.stream()
                         .filter(other -> HIGHEST_RANK_FIRST.compare(other, slot) <= 0)
                         .count();
-        long alike = running.stream().filter(other -> other.urgency == slot.urgency).count();
-        return ahead < MAX_PER_RANK && alike < MAX_PER_URGENCY;
+        long sameUrgency = running.stream().filter(other -> other.urgency == slot.urgency).count();
+        return sameOrHigherRank < MAX_PER_RANK && sameUrgency < MAX_PER_URGENCY;
     }
 
     @SuppressWarnings("WaitNotInLoop") // The caller loops, and runs its callback without the lock.
     private synchronized boolean awaitStart(Slot slot) {
         try {
             if (!running.contains(slot)) {
-                wait(CHECK_MILLIS);
+                wait(POLL_MILLIS);
             }
             return running.contains(slot);
         } catch (InterruptedException e) {
@@ -122,20 +122,20 @@ public final class BulkQueue {
         }
     }
 
-    private synchronized String runningNames() {
-        return String.join(" and ", running.stream().map(slot -> slot.name).distinct().toList());
+    private synchronized String describeRunningJobs() {
+        return String.join(" and ", running.stream().map(slot -> slot.jobKind).distinct().toList());
     }
 
     /** One job's permission to run. Closing it twice is harmless. */
     public final class Slot implements AutoCloseable {
         private final Urgency urgency;
         private final int priority;
-        private final String name;
+        private final String jobKind;
 
-        private Slot(Urgency urgency, int priority, String name) {
+        private Slot(Urgency urgency, int priority, String jobKind) {
             this.urgency = urgency;
             this.priority = priority;
-            this.name = name;
+            this.jobKind = jobKind;
         }
 
         @Override

@@ -13,15 +13,15 @@ interface ChunkHash {
     /** Both servers must split a chunk into the same parts. */
     void update(ByteBuffer part);
 
-    /** Returns at most {@link LegSums#LENGTH} bytes. */
+    /** Returns at most {@link DiskChecksums#HASH_BYTES} bytes. */
     byte[] result();
 
-    static boolean isFast(long key) {
+    static boolean selectsXxh64(long key) {
         return key % 2 == 0;
     }
 
-    static ChunkHash begin(long key) {
-        return isFast(key) ? new Xxh64(key) : new Md5(key);
+    static ChunkHash create(long key) {
+        return selectsXxh64(key) ? new Xxh64(key) : new Md5(key);
     }
 
     private static byte[] bytes(long number) {

@@ -1,6 +1,6 @@
 package dev.belay.qemu.disk;
 
-import dev.belay.qemu.disk.LegSums.Range;
+import dev.belay.qemu.disk.DiskChecksums.Range;
 import java.util.BitSet;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -14,38 +14,38 @@ public final class ChunkSet {
 
     ChunkSet(long diskSize, BitSet chunks) {
         this.diskSize = diskSize;
-        this.chunkSize = LegSums.chunk(diskSize);
+        this.chunkSize = DiskChecksums.chunkSize(diskSize);
         this.chunks = chunks;
     }
 
     /** Returns the runs of adjacent chunks, in order. */
     public Stream<Range> ranges() {
-        return bridging(0);
+        return mergedRanges(0);
     }
 
     /** Covers all chunks with at most so many ranges, by including the shortest gaps. */
-    public List<Range> ranges(int most) {
-        int gap = 0;
-        while (bridging(gap).count() > most) {
-            gap = Math.max(1, 2 * gap);
+    public List<Range> ranges(int maxRanges) {
+        int maxGap = 0;
+        while (mergedRanges(maxGap).count() > maxRanges) {
+            maxGap = Math.max(1, 2 * maxGap);
         }
-        return bridging(gap).toList();
+        return mergedRanges(maxGap).toList();
     }
 
-    private Stream<Range> bridging(int gap) {
+    private Stream<Range> mergedRanges(int maxGap) {
         return IntStream.iterate(
                         chunks.nextSetBit(0),
-                        first -> first >= 0,
-                        first -> chunks.nextSetBit(end(first, gap)))
-                .mapToObj(first -> {
-                    long from = first * chunkSize;
-                    return new Range(from, Math.min(diskSize, end(first, gap) * chunkSize) - from);
+                        firstChunk -> firstChunk >= 0,
+                        firstChunk -> chunks.nextSetBit(rangeEnd(firstChunk, maxGap)))
+                .mapToObj(firstChunk -> {
+                    long from = firstChunk * chunkSize;
+                    return new Range(from, Math.min(diskSize, rangeEnd(firstChunk, maxGap) * chunkSize) - from);
                 });
     }
 
-    private int end(int first, int gap) {
-        int end = first;
-        for (int next = first; next >= 0 && next - end <= gap; next = chunks.nextSetBit(end)) {
+    private int rangeEnd(int firstChunk, int maxGap) {
+        int end = firstChunk;
+        for (int next = firstChunk; next >= 0 && next - end <= maxGap; next = chunks.nextSetBit(end)) {
             end = chunks.nextClearBit(next);
         }
         return end;

@@ -16,24 +16,24 @@ import java.util.Optional;
  * is a reading, too.
  */
 public final class DiskSensor implements Sensor {
-    private static final String FULL =
+    private static final String FULL_MESSAGE =
             "no free space left (remove orphaned disks with belay vm disks --remove)";
 
     /**
      * With less free space than this, the disk counts as full: guests would fill it in a moment.
      */
-    private static final long FULL_BYTES = 16 << 20;
+    private static final long MIN_FREE_BYTES = 16 << 20;
 
-    private final Path disks;
+    private final Path disksDir;
 
     /** From the start: whoever writes a line into fstab mounts the disk a moment later. */
-    private final Mounts mounts = Mounts.now();
+    private final Mounts mounts = Mounts.read();
 
     /**
-     * @param disks the folder
+     * @param disksDir the folder
      */
-    public DiskSensor(Path disks) {
-        this.disks = disks;
+    public DiskSensor(Path disksDir) {
+        this.disksDir = disksDir;
     }
 
     @Override
@@ -42,55 +42,55 @@ public final class DiskSensor implements Sensor {
     }
 
     @Override
-    public Duration pause() {
+    public Duration pollInterval() {
         return Duration.ofSeconds(1);
     }
 
     @Override
-    public List<Component> known() {
-        return List.of(seen(Health.UNKNOWN, "no response yet"));
+    public List<Component> knownComponents() {
+        return List.of(component(Health.UNKNOWN, "no response yet"));
     }
 
     @Override
-    public List<Component> look() {
+    public List<Component> poll() {
         return List.of(
-                notMounted()
-                        .or(() -> trouble(disks))
-                        .map(why -> seen(Health.FAILED, why))
-                        .orElseGet(() -> seen(Health.HEALTHY, warning())));
+                mountProblem()
+                        .or(() -> writeProblem(disksDir))
+                        .map(reason -> component(Health.FAILED, reason))
+                        .orElseGet(() -> component(Health.HEALTHY, lowSpaceWarning())));
     }
 
     /** No reason for a VM to leave, but for somebody to make room in time. */
-    private String warning() {
-        var folder = disks.toFile();
-        return folder.getUsableSpace() < folder.getTotalSpace() / 10
+    private String lowSpaceWarning() {
+        var directory = disksDir.toFile();
+        return directory.getUsableSpace() < directory.getTotalSpace() / 10
                 ? "less than 10% free space (remove orphaned disks with belay vm disks --remove)"
                 : "";
     }
 
     /** Why nothing new can be written there. Waits for as long as the disk does. */
-    static Optional<String> trouble(Path disks) {
+    static Optional<String> writeProblem(Path disksDir) {
         try {
-            DiskWatch.touch(disks);
-            return full(disks);
+            DiskStallDetector.writeProbe(disksDir);
+            return spaceProblem(disksDir);
         } catch (IOException e) {
             return Optional.of("not writable: " + e.getMessage());
         }
     }
 
     /** Why there is no room for anything new. */
-    static Optional<String> full(Path disks) {
-        return disks.toFile().getUsableSpace() < FULL_BYTES ? Optional.of(FULL) : Optional.empty();
+    static Optional<String> spaceProblem(Path disksDir) {
+        return disksDir.toFile().getUsableSpace() < MIN_FREE_BYTES ? Optional.of(FULL_MESSAGE) : Optional.empty();
     }
 
     /** Without its disk, a folder is on that of the system, where no VM's disks belong. */
-    private Optional<String> notMounted() {
-        return mounts.again()
-                .missing(disks)
+    private Optional<String> mountProblem() {
+        return mounts.refresh()
+                .findMissingMount(disksDir)
                 .map(mount -> "%s is listed in /etc/fstab but is not mounted".formatted(mount));
     }
 
-    private Component seen(Health health, String why) {
-        return new Component(Kind.DISK, disks.toString(), health, why);
+    private Component component(Health health, String reason) {
+        return new Component(Kind.DISK, disksDir.toString(), health, reason);
     }
 }

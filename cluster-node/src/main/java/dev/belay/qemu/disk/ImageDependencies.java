@@ -17,13 +17,13 @@ import java.util.regex.Pattern;
 /**
  * What a storage daemon opens because a disk's header names it.
  *
- * @param read backing files
- * @param written the external data file of a writable image
+ * @param readableFiles backing files
+ * @param writableFiles the external data file of a writable image
  * @param servers backing images on NBD servers
  */
-public record ImageDependencies(List<String> read, List<String> written, List<URI> servers) {
-    private static final Pattern NBD = Pattern.compile("nbd://[\\d.]+:\\d+");
-    private static final String DATA_FILE = "/format-specific/data/data-file";
+public record ImageDependencies(List<String> readableFiles, List<String> writableFiles, List<URI> servers) {
+    private static final Pattern NBD_URI = Pattern.compile("nbd://[\\d.]+:\\d+");
+    private static final String DATA_FILE_POINTER = "/format-specific/data/data-file";
 
     /** Blocks. Fails if a writable image refers to the node's own data. */
     public static ImageDependencies of(QemuSettings settings, DiskSpec disk) throws IOException {
@@ -34,47 +34,47 @@ public record ImageDependencies(List<String> read, List<String> written, List<UR
         if (disk.format().equals("raw")) {
             return new ImageDependencies(List.of(path), List.of(), List.of());
         }
-        var chain = new QemuImg(settings).chain(disk, path);
+        var chain = new QemuImg(settings).backingChain(disk, path);
         var names = new LinkedHashSet<>(chain.findValuesAsText("filename"));
-        chain.forEach(image -> names.add(image.at(DATA_FILE).asText()));
+        chain.forEach(image -> names.add(image.at(DATA_FILE_POINTER).asText()));
         var files = names.stream().filter(name -> name.startsWith("/")).toList();
         boolean isWritable = disk.kind() != DiskKind.EPHEMERAL && !disk.readOnly();
         for (var file : files) {
             if (isWritable && !file.equals(path)) {
-                refusePrivate(settings, disk, Path.of(file));
+                rejectPrivateFile(settings, disk, Path.of(file));
             }
         }
-        var data = chain.path(0).at(DATA_FILE).asText();
-        boolean writesData = isWritable && files.contains(data);
-        if (writesData && !directory(data).equals(directory(path))) {
+        var dataFile = chain.path(0).at(DATA_FILE_POINTER).asText();
+        boolean writesDataFile = isWritable && files.contains(dataFile);
+        if (writesDataFile && !parentDirectory(dataFile).equals(parentDirectory(path))) {
             throw new HypervisorException(
                     "Disk '%s' keeps its data in %s, outside its own directory. Move that file next to the image and run qemu-img amend -o data_file=PATH, or set belay.qemu.confine = false."
-                            .formatted(disk.name(), data),
+                            .formatted(disk.name(), dataFile),
                     true);
         }
         return new ImageDependencies(
                 files,
-                writesData ? List.of(data) : List.of(),
+                writesDataFile ? List.of(dataFile) : List.of(),
                 names.stream()
-                        .map(NBD::matcher)
+                        .map(NBD_URI::matcher)
                         .filter(Matcher::lookingAt)
-                        .map(nbd -> URI.create(nbd.group()))
+                        .map(matcher -> URI.create(matcher.group()))
                         .toList());
     }
 
-    private static Path directory(String file) throws IOException {
+    private static Path parentDirectory(String file) throws IOException {
         return Path.of(file).toRealPath().resolveSibling("");
     }
 
     /** A compromised daemon could have rewritten the header, to get the file at its next start. */
-    private static void refusePrivate(QemuSettings settings, DiskSpec disk, Path file)
+    private static void rejectPrivateFile(QemuSettings settings, DiskSpec disk, Path file)
             throws IOException {
-        var places = new ArrayList<>(settings.confinement().privatePaths());
-        places.add(new LegPaths(settings).root());
-        places.add(DiskFiles.overlays(settings.disksDir()));
-        places.add(settings.runDir());
-        for (var place : places) {
-            if (Files.exists(place) && file.toRealPath().startsWith(place.toRealPath())) {
+        var privatePaths = new ArrayList<>(settings.confinement().privatePaths());
+        privatePaths.add(new DiskCopyPaths(settings).root());
+        privatePaths.add(DiskFiles.overlayDirectory(settings.disksDir()));
+        privatePaths.add(settings.runDir());
+        for (var privatePath : privatePaths) {
+            if (Files.exists(privatePath) && file.toRealPath().startsWith(privatePath.toRealPath())) {
                 throw new HypervisorException(
                         "Disk '%s' depends on %s, which belongs to the node or to another VM. If that is intended, copy the file elsewhere and use qemu-img rebase -u."
                                 .formatted(disk.name(), file),

@@ -27,36 +27,36 @@ public record ImagePaths(Path root, UefiFiles uefi) {
     }
 
     /** The VM with a path for each image, whether or not the image is here. */
-    public VmSpec in(VmSpec spec) {
-        return spec.withDisks(spec.disks().stream().map(this::in).toList())
-                .withCdroms(in(spec.cdroms()));
+    public VmSpec resolve(VmSpec spec) {
+        return spec.withDisks(spec.disks().stream().map(this::resolve).toList())
+                .withCdroms(resolve(spec.cdroms()));
     }
 
-    private DiskSpec in(DiskSpec disk) {
+    private DiskSpec resolve(DiskSpec disk) {
         return disk.isFlash() && disk.path().isEmpty()
-                ? disk.withPath(uefi.firstVariables().toString())
+                ? disk.withPath(uefi.initialVariables().toString())
                 : disk.path().map(path -> disk.withPath(file(path))).orElse(disk);
     }
 
-    public List<CdromSpec> in(List<CdromSpec> drives) {
+    public List<CdromSpec> resolve(List<CdromSpec> drives) {
         return drives.stream()
                 .map(drive -> new CdromSpec(drive.name(), drive.image().map(this::file)))
                 .toList();
     }
 
     private String file(String path) {
-        return ClusterImage.isNamed(path) && !path.contains("/")
+        return ClusterImage.isClusterImage(path) && !path.contains("/")
                 ? root.resolve(path).toString()
                 : path;
     }
 
     /** Tells that the file is an image which is not here; empty: it is, or it is no image. */
-    public Optional<String> missing(String file) {
+    public Optional<String> missingImageProblem(String file) {
         var path = Path.of(file);
         return root.equals(path.getParent()) && !Files.exists(path)
                 ? Optional.of(
                         "Image '%s' has not been fully transferred to this server. Check progress with: belay image list."
-                                .formatted(ClusterImage.shown(String.valueOf(path.getFileName()))))
+                                .formatted(ClusterImage.displayName(String.valueOf(path.getFileName()))))
                 : Optional.empty();
     }
 }

@@ -25,7 +25,7 @@ public record ImportedDisks(Path root) {
     }
 
     /** Whether the disk's image was imported for exactly this disk. */
-    public boolean has(VmName vm, DiskSpec disk) {
+    public boolean contains(VmName vm, DiskSpec disk) {
         return disk.format().equals("raw")
                 && disk.path()
                         .map(path -> Path.of(path).normalize())
@@ -34,8 +34,8 @@ public record ImportedDisks(Path root) {
     }
 
     /** Returns false if the image has to be copied instead. */
-    boolean link(VmName vm, DiskSpec disk, Path to) {
-        if (!has(vm, disk)) {
+    boolean tryLink(VmName vm, DiskSpec disk, Path link) {
+        if (!contains(vm, disk)) {
             return false;
         }
         var image = Path.of(disk.path().orElseThrow());
@@ -44,7 +44,7 @@ public record ImportedDisks(Path root) {
             if ((int) Files.getAttribute(image, "unix:nlink") > 1) {
                 return false;
             }
-            Files.createLink(to, image);
+            Files.createLink(link, image);
             return true;
         } catch (IOException e) {
             log.info("Cannot link {}, so it will be copied: {}", image, e.toString());

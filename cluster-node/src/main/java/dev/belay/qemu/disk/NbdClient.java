@@ -24,75 +24,75 @@ import java.util.concurrent.TimeUnit;
  * and would cost a process per request. Blocks.
  */
 public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
-    private static final long GREETING = 0x4e42444d41474943L;
-    private static final long OPTION = 0x49484156454f5054L;
+    private static final long GREETING_MAGIC = 0x4e42444d41474943L;
+    private static final long OPTION_MAGIC = 0x49484156454f5054L;
     private static final int FIXED_NEWSTYLE_WITHOUT_PADDING = 3;
-    private static final int ABORT = 2;
-    private static final int GO = 7;
-    private static final int ACK = 1;
-    private static final int INFO = 3;
-    private static final int UNKNOWN_EXPORT = 0x80000006;
-    private static final int REQUEST = 0x25609513;
-    private static final int REPLY = 0x67446698;
-    private static final int READ = 0;
-    private static final int WRITE = 1;
-    private static final int DISCONNECT = 2;
-    private static final int FLUSH = 3;
+    private static final int OPT_ABORT = 2;
+    private static final int OPT_GO = 7;
+    private static final int REP_ACK = 1;
+    private static final int REP_INFO = 3;
+    private static final int REP_ERR_UNKNOWN = 0x80000006;
+    private static final int REQUEST_MAGIC = 0x25609513;
+    private static final int REPLY_MAGIC = 0x67446698;
+    private static final int CMD_READ = 0;
+    private static final int CMD_WRITE = 1;
+    private static final int CMD_DISCONNECT = 2;
+    private static final int CMD_FLUSH = 3;
     private static final int TIMEOUT_MILLIS = 10_000;
 
     private final Closeable socket;
-    private final String name;
+    private final String description;
     private final DataInputStream in;
     private final DataOutputStream out;
 
-    private NbdClient(Closeable socket, InputStream from, OutputStream to, String name) {
+    private NbdClient(Closeable socket, InputStream input, OutputStream output, String description) {
         this.socket = socket;
-        this.name = name;
-        this.in = new DataInputStream(new BufferedInputStream(from));
-        this.out = new DataOutputStream(new BufferedOutputStream(to));
+        this.description = description;
+        this.in = new DataInputStream(new BufferedInputStream(input));
+        this.out = new DataOutputStream(new BufferedOutputStream(output));
     }
 
     public static NbdClient open(String host, int port, String export) throws IOException {
-        var name = "NBD export %s on %s".formatted(export, host);
+        var description = "NBD export %s on %s".formatted(export, host);
         var socket = new Socket();
         try {
             socket.connect(new InetSocketAddress(host, port), TIMEOUT_MILLIS);
             socket.setSoTimeout(TIMEOUT_MILLIS);
             socket.setTcpNoDelay(true);
-            return new NbdClient(socket, socket.getInputStream(), socket.getOutputStream(), name)
-                    .negotiated(export);
+            return new NbdClient(socket, socket.getInputStream(), socket.getOutputStream(), description)
+                    .negotiate(export);
         } catch (IOException e) {
-            throw failed(socket, name, e);
+            throw closeAndWrap(socket, description, e);
         }
     }
 
     /** A Unix socket has no read timeout, so the timeout applies to the whole connection. */
     public static NbdClient open(Path path, String export) throws IOException {
-        var name = "NBD export %s at %s".formatted(export, path);
+        var description = "NBD export %s at %s".formatted(export, path);
         var socket = SocketChannel.open(StandardProtocolFamily.UNIX);
         CompletableFuture.delayedExecutor(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
-                .execute(() -> abort(socket));
+                .execute(() -> closeQuietly(socket));
         try {
             socket.connect(UnixDomainSocketAddress.of(path));
             return new NbdClient(
                             socket,
                             Channels.newInputStream(socket),
                             Channels.newOutputStream(socket),
-                            name)
-                    .negotiated(export);
+                            description)
+                    .negotiate(export);
         } catch (IOException e) {
-            throw failed(socket, name, e);
+            throw closeAndWrap(socket, description, e);
         }
     }
 
-    private static IOException failed(Closeable socket, String name, IOException cause) {
-        abort(socket);
+    private static IOException closeAndWrap(Closeable socket, String description, IOException cause) {
+        closeQuietly(socket);
         return cause instanceof UnknownExport
                 ? cause
-                : new IOException("cannot open the " + name, cause);
+                : new IOException("cannot open the " + description, cause);
     }
 
-    private static void abort(Closeable socket) {
+    private static void closeQuietly(Closeable socket) {
         try {
             socket.close();
         } catch (IOException _) {
@@ -113,45 +113,45 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
     public static final class UnknownExport extends IOException {
         private static final long serialVersionUID = 1;
 
-        private UnknownExport(String name) {
-            super("there is no " + name);
+        private UnknownExport(String description) {
+            super("there is no " + description);
         }
     }
 
-    private NbdClient negotiated(String export) throws IOException {
-        if (in.readLong() != GREETING || in.readLong() != OPTION) {
+    private NbdClient negotiate(String export) throws IOException {
+        if (in.readLong() != GREETING_MAGIC || in.readLong() != OPTION_MAGIC) {
             throw new IOException("not an NBD server");
         }
         in.skipNBytes(Short.BYTES); // the server's flags
         out.writeInt(FIXED_NEWSTYLE_WITHOUT_PADDING);
-        option(GO, Integer.BYTES + export.length() + Short.BYTES);
+        writeOptionHeader(OPT_GO, Integer.BYTES + export.length() + Short.BYTES);
         out.writeInt(export.length());
         out.writeBytes(export);
         out.writeShort(0); // no further information is requested
-        int reply = optionReply();
-        while (reply == INFO) {
-            reply = optionReply();
+        int replyType = readOptionReply();
+        while (replyType == REP_INFO) {
+            replyType = readOptionReply();
         }
-        if (reply == UNKNOWN_EXPORT) {
+        if (replyType == REP_ERR_UNKNOWN) {
             // Otherwise the server logs an error.
-            option(ABORT, 0);
-            int _ = optionReply();
-            throw new UnknownExport(name);
+            writeOptionHeader(OPT_ABORT, 0);
+            int _ = readOptionReply();
+            throw new UnknownExport(description);
         }
-        if (reply != ACK) {
-            throw new IOException("the server refused with code %x".formatted(reply));
+        if (replyType != REP_ACK) {
+            throw new IOException("the server refused with code %x".formatted(replyType));
         }
         return this;
     }
 
-    private void option(int option, int length) throws IOException {
-        out.writeLong(OPTION);
+    private void writeOptionHeader(int option, int length) throws IOException {
+        out.writeLong(OPTION_MAGIC);
         out.writeInt(option);
         out.writeInt(length);
     }
 
     /** Returns the type of the next reply, and skips its data. */
-    private int optionReply() throws IOException {
+    private int readOptionReply() throws IOException {
         out.flush();
         in.skipNBytes(Long.BYTES + Integer.BYTES); // the magic number and the option
         int type = in.readInt();
@@ -161,55 +161,55 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
 
     @Override
     public byte[] read(long offset, int length) throws IOException {
-        request(READ, offset, length);
-        return reply(length);
+        writeRequest(CMD_READ, offset, length);
+        return readReply(length);
     }
 
     @Override
     public void write(long offset, byte[] data) throws IOException {
-        request(WRITE, offset, data.length);
+        writeRequest(CMD_WRITE, offset, data.length);
         out.write(data);
-        reply(0);
+        readReply(0);
     }
 
     /** QEMU flushes the whole disk, including what other connections wrote. */
     @Override
     public void flush() throws IOException {
-        request(FLUSH, 0, 0);
-        reply(0);
+        writeRequest(CMD_FLUSH, 0, 0);
+        readReply(0);
     }
 
-    private void request(int command, long offset, int length) throws IOException {
-        out.writeInt(REQUEST);
+    private void writeRequest(int command, long offset, int length) throws IOException {
+        out.writeInt(REQUEST_MAGIC);
         out.writeInt(command);
         out.writeLong(0); // the cookie
         out.writeLong(offset);
         out.writeInt(length);
     }
 
-    private byte[] reply(int length) throws IOException {
+    private byte[] readReply(int length) throws IOException {
         out.flush();
         try {
             int magic = in.readInt();
             int error = in.readInt();
-            if (in.readLong() != 0 || magic != REPLY) {
-                throw new IOException("the %s sent an invalid reply".formatted(name));
+            if (in.readLong() != 0 || magic != REPLY_MAGIC) {
+                throw new IOException("the %s sent an invalid reply".formatted(description));
             }
             if (error != 0) {
-                throw new DiskError("the %s failed with error %d".formatted(name, error));
+                throw new DiskError("the %s failed with error %d".formatted(description, error));
             }
             var data = new byte[length];
             in.readFully(data);
             return data;
         } catch (EOFException e) {
-            throw new IOException("the %s closed the connection".formatted(name), e);
+            throw new IOException("the %s closed the connection".formatted(description), e);
         }
     }
 
     @Override
     public void close() throws IOException {
         try (socket) {
-            request(DISCONNECT, 0, 0);
+            writeRequest(CMD_DISCONNECT, 0, 0);
             out.flush();
         }
     }

@@ -8,7 +8,7 @@ import dev.belay.model.DiskSpec;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
-import dev.belay.qemu.image.ImageEnd;
+import dev.belay.qemu.image.ImageTruncationCheck;
 import dev.belay.qemu.image.QemuImgCommand;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -23,38 +23,38 @@ public final class QemuImg {
     public static final long MIB = 1024 * 1024;
 
     /** Shorter runs of zeros are written, because each hole slows down later syncs. */
-    private static final long SMALLEST_HOLE = MIB;
+    private static final long MIN_HOLE_BYTES = MIB;
 
     /** The unit in which {@link #dataBytes} counts. */
-    private static final long CLUSTER = 64 * 1024;
+    private static final long CLUSTER_BYTES = 64 * 1024;
 
     private final QemuSettings settings;
-    private final ImageEnd end;
-    private final CopyWatch watch;
+    private final ImageTruncationCheck truncationCheck;
+    private final CopyMonitor monitor;
 
     public QemuImg(QemuSettings settings) {
-        this(settings, CopyWatch.NONE);
+        this(settings, CopyMonitor.NONE);
     }
 
-    public QemuImg(QemuSettings settings, CopyWatch watch) {
-        this.watch = watch;
+    public QemuImg(QemuSettings settings, CopyMonitor monitor) {
+        this.monitor = monitor;
         this.settings = settings;
-        end = new ImageEnd(settings);
+        truncationCheck = new ImageTruncationCheck(settings);
     }
 
     /** In bytes: as large as its image, and as it shall be at least. */
     public long size(DiskSpec disk) {
-        long image =
+        long imageBytes =
                 disk.path()
-                        .map(path -> told(disk, path, "info").path("virtual-size").asLong())
+                        .map(path -> query(disk, path, "info").path("virtual-size").asLong())
                         .orElse(0L);
-        return Math.max(image, disk.sizeMiB() * MIB);
+        return Math.max(imageBytes, disk.sizeMiB() * MIB);
     }
 
     /** Bytes that a leg takes of this server's disk. */
-    long used(String disk, Path leg) {
-        var raw = new DiskSpec(disk, DiskKind.MIRRORED, Optional.empty(), "raw", 0);
-        return told(raw, leg.toString(), "info").path("actual-size").asLong();
+    long allocatedBytes(String disk, Path file) {
+        var rawDisk = new DiskSpec(disk, DiskKind.MIRRORED, Optional.empty(), "raw", 0);
+        return query(rawDisk, file.toString(), "info").path("actual-size").asLong();
     }
 
     /** Returns the space that an uncompressed copy of a qcow2 image needs. */
@@ -66,31 +66,31 @@ public final class QemuImg {
 
     /** Only a measurement for qcow2 leaves out the holes. */
     public long dataBytes(DiskSpec disk, String image) {
-        return told(disk, image, "measure", "-O", "qcow2").path("required").asLong();
+        return query(disk, image, "measure", "-O", "qcow2").path("required").asLong();
     }
 
     /** Fails if the disk's image is truncated. */
     void requireComplete(DiskSpec disk) {
-        end.refuseCutOff(disk);
+        truncationCheck.requireComplete(disk);
     }
 
     /** Describes an image and each of its backing files, topmost first. */
-    JsonNode chain(DiskSpec disk, String image) {
-        return told(settings.patience(), disk, image, "info", "--backing-chain");
+    JsonNode backingChain(DiskSpec disk, String image) {
+        return query(settings.timeout(), disk, image, "info", "--backing-chain");
     }
 
-    private JsonNode told(DiskSpec disk, String image, String... command) {
-        return told(Tool.STALL_LIMIT, disk, image, command);
+    private JsonNode query(DiskSpec disk, String image, String... command) {
+        return query(Tool.STALL_TIMEOUT, disk, image, command);
     }
 
-    private JsonNode told(Duration stallLimit, DiskSpec disk, String image, String... command) {
+    private JsonNode query(Duration stallTimeout, DiskSpec disk, String image, String... command) {
         var tool =
                 QemuImgCommand.of(settings, command)
                         .with("-U", "--output=json", "-f", disk.format(), image)
-                        .tool();
-        var result = run("be read from " + image, disk.name(), tool.withStallLimit(stallLimit), 0);
+                        .toTool();
+        var output = run("be read from " + image, disk.name(), tool.withStallTimeout(stallTimeout), 0);
         try {
-            return StoredJson.MAPPER.readTree(result);
+            return StoredJson.MAPPER.readTree(output);
         } catch (JsonProcessingException e) {
             throw new HypervisorException("qemu-img returned invalid output for " + image, true);
         }
@@ -99,68 +99,68 @@ public final class QemuImg {
     /**
      * Copies an image into a raw file, which is removed if that fails.
      *
-     * @param needed the image's {@link #dataBytes}
+     * @param neededBytes the image's {@link #dataBytes}
      */
-    void copy(DiskSpec disk, String image, long needed, Path to) throws IOException {
+    void copy(DiskSpec disk, String image, long neededBytes, Path target) throws IOException {
         // A full disk would hurt others, the journal's voter first of all.
-        long free = Files.getFileStore(to.getParent()).getUsableSpace();
-        if (needed > free) {
+        long freeBytes = Files.getFileStore(target.getParent()).getUsableSpace();
+        if (neededBytes > freeBytes) {
             throw new HypervisorException(
                     "Disk '%s' needs %d MiB for a copy of %s, but %s has only %d MiB free. Nothing was copied. Free up space."
                             .formatted(
-                                    disk.name(), needed / MIB, image, to.getParent(), free / MIB),
+                                    disk.name(), neededBytes / MIB, image, target.getParent(), freeBytes / MIB),
                     true);
         }
         try {
             var convert =
                     QemuImgCommand.convert(settings)
-                            .with("-W", "-S", Long.toString(smallestHole(needed, size(disk), free)))
+                            .with("-W", "-S", Long.toString(minHoleBytes(neededBytes, size(disk), freeBytes)))
                             .with("-f", disk.format(), "-O", "raw")
-                            .directWrites(DiskFiles.bypassesCache(Files.createFile(to)))
-                            .with(image, to.toString());
-            run("be copied from " + image, disk.name(), convert.tool(), needed);
+                            .withDirectWrites(DiskFiles.supportsDirectIo(Files.createFile(target)))
+                            .with(image, target.toString());
+            run("be copied from " + image, disk.name(), convert.toTool(), neededBytes);
         } catch (HypervisorException e) {
-            Files.deleteIfExists(to);
+            Files.deleteIfExists(target);
             throw e;
         }
     }
 
     /** Filling small holes takes space, so they are kept unless the worst case fits. */
-    static long smallestHole(long dataBytes, long diskBytes, long freeBytes) {
-        long worstCase = Math.min(diskBytes, dataBytes * (SMALLEST_HOLE / CLUSTER));
-        return worstCase <= freeBytes ? SMALLEST_HOLE : CLUSTER;
+    static long minHoleBytes(long dataBytes, long diskBytes, long freeBytes) {
+        long worstCaseBytes = Math.min(diskBytes, dataBytes * (MIN_HOLE_BYTES / CLUSTER_BYTES));
+        return worstCaseBytes <= freeBytes ? MIN_HOLE_BYTES : CLUSTER_BYTES;
     }
 
     /**
      * Makes an empty one that finds what is below it also when their folder is moved.
      *
-     * @param below in the same folder
+     * @param backingFile in the same folder
      */
-    void overlay(DiskSpec disk, Path overlay, Path below, String format) {
+    void createOverlay(DiskSpec disk, Path overlay, Path backingFile, String format) {
         var create =
                 QemuImgCommand.of(settings, "create", "-q", "-f", "qcow2")
-                        .with("-b", below.getFileName().toString(), "-F", format)
+                        .with("-b", backingFile.getFileName().toString(), "-F", format)
                         .with(overlay.toString());
-        run("be set up with overlay " + overlay, disk.name(), create.tool(), 0);
+        run("be set up with overlay " + overlay, disk.name(), create.toTool(), 0);
     }
 
     /**
      * Fails unless an overlay refers only to the file that it was created on. A compromised QEMU
      * could have named any other, which {@link #commit} would then overwrite as root.
      */
-    void requireOverlayOf(String disk, Path overlay, Path below, String format) {
+    void requireOverlayOf(String disk, Path overlay, Path backingFile, String format) {
         var header =
-                told(
+                query(
                         new DiskSpec(disk, DiskKind.MIRRORED, Optional.empty(), "qcow2", 0),
                         overlay.toString(),
                         "info");
         var backing = header.path("backing-filename").asText();
-        if (!(backing.equals(below.getFileName().toString()) || backing.equals(below.toString()))
+        if (!(backing.equals(backingFile.getFileName().toString()) || backing.equals(backingFile.toString()))
                 || !header.path("backing-filename-format").asText().equals(format)
                 || header.at("/format-specific/data").has("data-file")) {
             throw new HypervisorException(
                     "Overlay %s of disk '%s' was altered: it must depend only on %s. It was not merged. Inspect it with qemu-img info."
-                            .formatted(overlay, disk, below),
+                            .formatted(overlay, disk, backingFile),
                     false);
         }
     }
@@ -169,26 +169,26 @@ public final class QemuImg {
     void commit(String disk, Path overlay) {
         var commit =
                 QemuImgCommand.of(settings, "commit", "-p", "-d", "-f", "qcow2", overlay.toString());
-        run("be merged with overlay " + overlay, disk, commit.tool(), overlay.toFile().length());
+        run("be merged with overlay " + overlay, disk, commit.toTool(), overlay.toFile().length());
     }
 
     /** Reports progress unless {@code totalBytes} is 0. */
-    private String run(String aim, String disk, Tool tool, long totalBytes) {
+    private String run(String action, String disk, Tool tool, long totalBytes) {
         Tool.Result result;
         try {
             result =
                     tool.run(status -> {
-                        watch.check();
+                        monitor.checkCanceled();
                         if (totalBytes > 0) {
-                            watch.progress(new ByteCount(status.bytesOf(totalBytes), totalBytes));
+                            monitor.onProgress(new ByteCount(status.processedBytes(totalBytes), totalBytes));
                         }
                     });
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        if (!result.ok()) {
+        if (!result.isSuccess()) {
             throw new HypervisorException(
-                    "Disk '" + disk + "' could not " + aim + ": " + result.complaint(), true);
+                    "Disk '" + disk + "' could not " + action + ": " + result.errorMessage(), true);
         }
         return result.output();
     }

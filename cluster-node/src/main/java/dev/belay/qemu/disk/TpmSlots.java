@@ -13,11 +13,11 @@ import java.util.zip.CRC32C;
  */
 public final class TpmSlots {
     /** The reference TPM has less than 200 KiB of nonvolatile memory. */
-    public static final int SLOT = 256 * 1024;
+    public static final int SLOT_BYTES = 256 * 1024;
 
     private static final long MAGIC = 0x42454c4159545031L; // BELAYTP1
-    private static final int HEADER = Long.BYTES + 2 * Integer.BYTES;
-    public static final int MAX_STATE = SLOT - HEADER;
+    private static final int HEADER_BYTES = Long.BYTES + 2 * Integer.BYTES;
+    public static final int MAX_STATE_BYTES = SLOT_BYTES - HEADER_BYTES;
 
     private TpmSlots() {}
 
@@ -31,11 +31,11 @@ public final class TpmSlots {
     }
 
     public static void save(Disk disk, byte[] state) throws IOException {
-        var record = slot(state);
+        var record = encodeSlot(state);
         // The only intact slot must not be overwritten first.
         boolean onlyFirstIsIntact =
-                parse(disk.read(SLOT, SLOT)).isEmpty() && parse(disk.read(0, SLOT)).isPresent();
-        for (int offset : onlyFirstIsIntact ? new int[] {SLOT, 0} : new int[] {0, SLOT}) {
+                parse(disk.read(SLOT_BYTES, SLOT_BYTES)).isEmpty() && parse(disk.read(0, SLOT_BYTES)).isPresent();
+        for (int offset : onlyFirstIsIntact ? new int[] {SLOT_BYTES, 0} : new int[] {0, SLOT_BYTES}) {
             disk.write(offset, record);
             disk.flush();
         }
@@ -48,22 +48,22 @@ public final class TpmSlots {
      * @throws IOException if a state was saved, but no slot is intact
      */
     public static Optional<byte[]> load(byte[] content) throws IOException {
-        var padded = Arrays.copyOf(content, 2 * SLOT);
-        var second = Arrays.copyOfRange(padded, SLOT, 2 * SLOT);
-        var state = parse(padded).or(() -> parse(second));
-        if (state.isEmpty() && !Arrays.equals(second, new byte[SLOT])) {
+        var padded = Arrays.copyOf(content, 2 * SLOT_BYTES);
+        var secondSlot = Arrays.copyOfRange(padded, SLOT_BYTES, 2 * SLOT_BYTES);
+        var state = parse(padded).or(() -> parse(secondSlot));
+        if (state.isEmpty() && !Arrays.equals(secondSlot, new byte[SLOT_BYTES])) {
             throw new IOException("both copies of the state fail their checksum");
         }
         return state;
     }
 
     /** Returns the start of a disk that holds this state. */
-    public static byte[] image(byte[] state) {
-        return ByteBuffer.allocate(2 * SLOT).put(slot(state)).put(slot(state)).array();
+    public static byte[] encodeDiskContent(byte[] state) {
+        return ByteBuffer.allocate(2 * SLOT_BYTES).put(encodeSlot(state)).put(encodeSlot(state)).array();
     }
 
-    private static byte[] slot(byte[] state) {
-        return ByteBuffer.allocate(SLOT)
+    private static byte[] encodeSlot(byte[] state) {
+        return ByteBuffer.allocate(SLOT_BYTES)
                 .putLong(MAGIC)
                 .putInt(state.length)
                 .putInt(checksum(state))
@@ -74,10 +74,10 @@ public final class TpmSlots {
     private static Optional<byte[]> parse(byte[] slot) {
         var header = ByteBuffer.wrap(slot);
         int length = header.getInt(Long.BYTES);
-        if (header.getLong(0) != MAGIC || length <= 0 || length > MAX_STATE) {
+        if (header.getLong(0) != MAGIC || length <= 0 || length > MAX_STATE_BYTES) {
             return Optional.empty();
         }
-        return Optional.of(Arrays.copyOfRange(slot, HEADER, HEADER + length))
+        return Optional.of(Arrays.copyOfRange(slot, HEADER_BYTES, HEADER_BYTES + length))
                 .filter(state -> checksum(state) == header.getInt(Long.BYTES + Integer.BYTES));
     }
 

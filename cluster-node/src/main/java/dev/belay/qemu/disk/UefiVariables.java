@@ -24,43 +24,43 @@ import java.util.stream.IntStream;
  * nothing in it is trusted.
  */
 final class UefiVariables {
-    private static final byte[] STORE = guid("aaf32c78-947b-439a-a180-2e144ec37792");
-    private static final byte[] X509 = guid("a5c059a1-94e4-4aa7-87b5-ab155c2bf072");
-    private static final byte[] MICROSOFT = guid("77fa9abd-0359-4d32-bd60-28f4e78f784b");
-    private static final Map<String, byte[]> VENDORS =
+    private static final byte[] STORE_GUID = guid("aaf32c78-947b-439a-a180-2e144ec37792");
+    private static final byte[] X509_GUID = guid("a5c059a1-94e4-4aa7-87b5-ab155c2bf072");
+    private static final byte[] MICROSOFT_GUID = guid("77fa9abd-0359-4d32-bd60-28f4e78f784b");
+    private static final Map<String, byte[]> VENDOR_GUIDS =
             Map.of(
                     "db",
                     guid("d719b2cb-3d3a-4596-a3bc-dad00e67656f"),
                     "KEK",
                     guid("8be4df61-93ca-11d2-aa0d-00e098032b8c"));
 
-    private static final int MAX_BYTES = 8 << 20;
-    private static final int GUID = 16;
-    private static final int VOLUME_HEADER_LENGTH_AT = 48;
-    private static final int STORE_HEADER = 28;
-    private static final int LIST_HEADER = 28;
+    private static final int MAX_FILE_BYTES = 8 << 20;
+    private static final int GUID_BYTES = 16;
+    private static final int VOLUME_HEADER_LENGTH_OFFSET = 48;
+    private static final int STORE_HEADER_BYTES = 28;
+    private static final int LIST_HEADER_BYTES = 28;
 
     // The header of a variable.
-    private static final int HEADER = 60;
-    private static final short START = 0x55AA;
-    private static final int STATE_AT = 2;
-    private static final int NAME_SIZE_AT = 36;
-    private static final int DATA_SIZE_AT = 40;
-    private static final int VENDOR_AT = 44;
-    private static final byte ADDED = 0x3F;
-    private static final byte BEING_REPLACED = 0x3E;
-    private static final byte ERASED = -1;
+    private static final int VARIABLE_HEADER_BYTES = 60;
+    private static final short START_MAGIC = 0x55AA;
+    private static final int STATE_OFFSET = 2;
+    private static final int NAME_SIZE_OFFSET = 36;
+    private static final int DATA_SIZE_OFFSET = 40;
+    private static final int VENDOR_OFFSET = 44;
+    private static final byte STATE_ADDED = 0x3F;
+    private static final byte STATE_BEING_REPLACED = 0x3E;
+    private static final byte ERASED_FLASH_BYTE = -1;
 
     private UefiVariables() {}
 
     /** Replaces the file atomically, if a certificate is missing. Nothing may have it open. */
-    static void enroll(Path file) throws IOException {
+    static void enrollCertificates(Path file) throws IOException {
         try {
-            require(Files.size(file) <= MAX_BYTES, "the file is too large");
-            var before = Files.readAllBytes(file);
-            var after = enrolled(before);
-            if (!Arrays.equals(before, after)) {
-                DurableFile.write(file, after);
+            require(Files.size(file) <= MAX_FILE_BYTES, "the file is too large");
+            var original = Files.readAllBytes(file);
+            var updated = addCertificates(original);
+            if (!Arrays.equals(original, updated)) {
+                DurableFile.write(file, updated);
             }
         } catch (IllegalArgumentException e) {
             throw new HypervisorException(
@@ -75,64 +75,64 @@ final class UefiVariables {
      *
      * @throws IllegalArgumentException if the store is malformed or full
      */
-    static byte[] enrolled(byte[] flash) throws IOException {
-        var in = littleEndian(flash);
-        require(flash.length > HEADER, "not a UEFI variable store");
-        int store = Short.toUnsignedInt(in.getShort(VOLUME_HEADER_LENGTH_AT));
+    static byte[] addCertificates(byte[] flashImage) throws IOException {
+        var in = littleEndian(flashImage);
+        require(flashImage.length > VARIABLE_HEADER_BYTES, "not a UEFI variable store");
+        int storeOffset = Short.toUnsignedInt(in.getShort(VOLUME_HEADER_LENGTH_OFFSET));
         require(
-                store + STORE_HEADER <= flash.length && has(flash, store, STORE),
+                storeOffset + STORE_HEADER_BYTES <= flashImage.length && matchesAt(flashImage, storeOffset, STORE_GUID),
                 "not a UEFI variable store");
-        int first = aligned(store + STORE_HEADER);
-        long end = store + Integer.toUnsignedLong(in.getInt(store + GUID));
-        require(first <= end && end <= flash.length, "invalid variable store size");
-        var out = flash.clone();
-        Arrays.fill(out, first, (int) end, ERASED);
-        int at = first;
+        int start = align(storeOffset + STORE_HEADER_BYTES);
+        long end = storeOffset + Integer.toUnsignedLong(in.getInt(storeOffset + GUID_BYTES));
+        require(start <= end && end <= flashImage.length, "invalid variable store size");
+        var out = flashImage.clone();
+        Arrays.fill(out, start, (int) end, ERASED_FLASH_BYTE);
+        int offset = start;
         boolean changed = false;
-        for (var variable : variables(flash, first, end)) {
+        for (var variable : variables(flashImage, start, end)) {
             var extended = withCertificates(variable);
             changed |= extended.length > variable.length;
-            require(at + extended.length <= end, "the variable store is full");
-            System.arraycopy(extended, 0, out, at, extended.length);
-            at = aligned(at + extended.length);
+            require(offset + extended.length <= end, "the variable store is full");
+            System.arraycopy(extended, 0, out, offset, extended.length);
+            offset = align(offset + extended.length);
         }
-        return changed ? out : flash;
+        return changed ? out : flashImage;
     }
 
-    private static List<byte[]> variables(byte[] flash, int first, long end) {
-        var in = littleEndian(flash);
-        var valid = new ArrayList<byte[]>();
-        int at = first;
-        while (at + HEADER <= end && in.getShort(at) == START) {
-            byte state = in.get(at + STATE_AT);
+    private static List<byte[]> variables(byte[] flashImage, int start, long end) {
+        var in = littleEndian(flashImage);
+        var variables = new ArrayList<byte[]>();
+        int offset = start;
+        while (offset + VARIABLE_HEADER_BYTES <= end && in.getShort(offset) == START_MAGIC) {
+            byte state = in.get(offset + STATE_OFFSET);
             // A power cut may leave a header without content.
             long length =
-                    state == ERASED
-                            ? HEADER
-                            : HEADER
-                                    + Integer.toUnsignedLong(in.getInt(at + NAME_SIZE_AT))
-                                    + Integer.toUnsignedLong(in.getInt(at + DATA_SIZE_AT));
-            require(at + length <= end, "a variable is damaged");
-            if (state == ADDED || state == BEING_REPLACED) {
-                valid.add(Arrays.copyOfRange(flash, at, at + (int) length));
+                    state == ERASED_FLASH_BYTE
+                            ? VARIABLE_HEADER_BYTES
+                            : VARIABLE_HEADER_BYTES
+                                    + Integer.toUnsignedLong(in.getInt(offset + NAME_SIZE_OFFSET))
+                                    + Integer.toUnsignedLong(in.getInt(offset + DATA_SIZE_OFFSET));
+            require(offset + length <= end, "a variable is damaged");
+            if (state == STATE_ADDED || state == STATE_BEING_REPLACED) {
+                variables.add(Arrays.copyOfRange(flashImage, offset, offset + (int) length));
             }
-            at = aligned(at + (int) length);
+            offset = align(offset + (int) length);
         }
-        return valid;
+        return variables;
     }
 
     private static byte[] withCertificates(byte[] variable) throws IOException {
         var out = new ByteArrayOutputStream();
         out.write(variable);
-        for (var known : VENDORS.entrySet()) {
-            if (has(variable, VENDOR_AT, known.getValue())
-                    && has(
+        for (var vendor : VENDOR_GUIDS.entrySet()) {
+            if (matchesAt(variable, VENDOR_OFFSET, vendor.getValue())
+                    && matchesAt(
                             variable,
-                            HEADER,
-                            (known.getKey() + "\0").getBytes(StandardCharsets.UTF_16LE))) {
-                for (var certificate : certificates(known.getKey())) {
+                            VARIABLE_HEADER_BYTES,
+                            (vendor.getKey() + "\0").getBytes(StandardCharsets.UTF_16LE))) {
+                for (var certificate : certificates(vendor.getKey())) {
                     if (IntStream.range(0, variable.length)
-                            .noneMatch(at -> has(variable, at, certificate))) {
+                            .noneMatch(offset -> matchesAt(variable, offset, certificate))) {
                         out.write(signatureList(certificate));
                     }
                 }
@@ -141,28 +141,28 @@ final class UefiVariables {
         var result = out.toByteArray();
         littleEndian(result)
                 .putInt(
-                        DATA_SIZE_AT,
-                        littleEndian(variable).getInt(DATA_SIZE_AT)
+                        DATA_SIZE_OFFSET,
+                        littleEndian(variable).getInt(DATA_SIZE_OFFSET)
                                 + result.length
                                 - variable.length);
         return result;
     }
 
     private static byte[] signatureList(byte[] certificate) {
-        int entry = GUID + certificate.length;
-        return littleEndian(new byte[LIST_HEADER + entry])
-                .put(X509)
-                .putInt(LIST_HEADER + entry)
+        int entrySize = GUID_BYTES + certificate.length;
+        return littleEndian(new byte[LIST_HEADER_BYTES + entrySize])
+                .put(X509_GUID)
+                .putInt(LIST_HEADER_BYTES + entrySize)
                 .putInt(0)
-                .putInt(entry)
-                .put(MICROSOFT)
+                .putInt(entrySize)
+                .put(MICROSOFT_GUID)
                 .put(certificate)
                 .array();
     }
 
-    private static List<byte[]> certificates(String variable) throws IOException {
+    private static List<byte[]> certificates(String variableName) throws IOException {
         try (var in =
-                UefiVariables.class.getResourceAsStream("microsoft-2023-" + variable + ".pem")) {
+                UefiVariables.class.getResourceAsStream("microsoft-2023-" + variableName + ".pem")) {
             var encoded = new ArrayList<byte[]>();
             for (var certificate :
                     CertificateFactory.getInstance("X.509").generateCertificates(in)) {
@@ -174,12 +174,12 @@ final class UefiVariables {
         }
     }
 
-    private static boolean has(byte[] bytes, int at, byte[] part) {
-        return at + part.length <= bytes.length
-                && Arrays.equals(bytes, at, at + part.length, part, 0, part.length);
+    private static boolean matchesAt(byte[] bytes, int offset, byte[] expected) {
+        return offset + expected.length <= bytes.length
+                && Arrays.equals(bytes, offset, offset + expected.length, expected, 0, expected.length);
     }
 
-    private static int aligned(int offset) {
+    private static int align(int offset) {
         return (offset + 3) & ~3;
     }
 
@@ -191,7 +191,7 @@ final class UefiVariables {
     static byte[] guid(String text) {
         var id = UUID.fromString(text);
         long high = id.getMostSignificantBits();
-        return littleEndian(new byte[GUID])
+        return littleEndian(new byte[GUID_BYTES])
                 .putInt((int) (high >>> 32))
                 .putShort((short) (high >>> 16))
                 .putShort((short) high)
@@ -200,9 +200,9 @@ final class UefiVariables {
                 .array();
     }
 
-    private static void require(boolean condition, String otherwise) {
+    private static void require(boolean condition, String message) {
         if (!condition) {
-            throw new IllegalArgumentException(otherwise);
+            throw new IllegalArgumentException(message);
         }
     }
 }

@@ -15,7 +15,7 @@ public final class Autogroup {
      *
      * @param file {@code /proc/PID/autogroup}
      */
-    public static void set(Path file, int nice) throws IOException {
+    public static void setNice(Path file, int nice) throws IOException {
         try (var out = new FileOutputStream(file.toFile())) {
             out.write(Integer.toString(nice).getBytes(StandardCharsets.US_ASCII));
         }

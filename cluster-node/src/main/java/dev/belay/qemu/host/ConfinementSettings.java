@@ -11,7 +11,7 @@ import java.util.List;
  */
 public record ConfinementSettings(boolean enabled, List<Path> privatePaths) {
     /** The group of all confined processes, as in confine.c. */
-    public static final int GROUP = 0x70000000;
+    public static final int GROUP_ID = 0x70000000;
 
     public static final ConfinementSettings DEFAULT = new ConfinementSettings(true, List.of());
 

@@ -2,7 +2,7 @@ package dev.belay.qemu.host;
 
 import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -25,16 +25,16 @@ import java.util.stream.Stream;
 public record KvmCheck(Path qemu, Path kernel, Path initrd) {
     public static final Path DEVICE = Path.of("/dev/kvm");
     private static final String NO_PROGRESS = "it made no progress";
-    private static final String READY = "BELAY-GUEST READY";
-    private static final Pattern FAILURE =
+    private static final String READY_MARKER = "BELAY-GUEST READY";
+    private static final Pattern KVM_ERROR =
             Pattern.compile("(KVM internal error|KVM: entry failed|error: kvm run failed).*");
 
     /** In CPU time, so that load cannot cause it. Even emulation boots the whole guest in less. */
-    private static final Duration LONGEST_SILENCE = Duration.ofSeconds(5);
+    private static final Duration MAX_CPU_TIME_WITHOUT_OUTPUT = Duration.ofSeconds(5);
 
-    private static final Duration LIMIT = Duration.ofSeconds(60);
+    private static final Duration BOOT_TIMEOUT = Duration.ofSeconds(60);
 
-    public static boolean deviceOpens() {
+    public static boolean canOpenDevice() {
         try (var _ = FileChannel.open(DEVICE, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
             return true;
         } catch (IOException _) {
@@ -43,7 +43,7 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
     }
 
     /** Empty if QEMU or the test guest, which the launcher names, is not installed. */
-    public static Optional<KvmCheck> with(Path qemu) {
+    public static Optional<KvmCheck> of(Path qemu) {
         var kernel = Path.of(System.getenv().getOrDefault("BELAY_GUEST_KERNEL", ""));
         var initrd = Path.of(System.getenv().getOrDefault("BELAY_GUEST_INITRD", ""));
         return Stream.of(qemu, kernel, initrd).allMatch(Files::isRegularFile)
@@ -52,11 +52,11 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
     }
 
     /** Returns why the guest does not boot, as a clause. Blocks for some seconds. */
-    public Optional<String> failure() {
+    public Optional<String> findFailure() {
         // With timeout, a stuck guest also ends if this process is killed.
         var command =
                 new ArrayList<>(
-                        List.of("timeout", Long.toString(LIMIT.toSeconds()), qemu.toString()));
+                        List.of("timeout", Long.toString(BOOT_TIMEOUT.toSeconds()), qemu.toString()));
         command.addAll(
                 List.of(
                         "-accel kvm -m 128 -nodefaults -no-user-config -display none -no-reboot -serial stdio"
@@ -72,7 +72,7 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
         try {
             var process = Tool.of(command).spawn();
             try {
-                return watch(process)
+                return awaitBoot(process)
                         .map("/dev/kvm opens, but cannot run the test guest (%s)"::formatted);
             } finally {
                 process.descendants().forEach(ProcessHandle::destroyForcibly);
@@ -83,45 +83,45 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
         }
     }
 
-    /** Whether a {@link #failure} cannot be explained by a lack of memory or CPU time. */
+    /** Whether a {@link #findFailure} cannot be explained by a lack of memory or CPU time. */
     public static boolean isConclusive(String failure) {
-        return failure.contains(NO_PROGRESS) || FAILURE.matcher(failure).find();
+        return failure.contains(NO_PROGRESS) || KVM_ERROR.matcher(failure).find();
     }
 
-    private static Optional<String> watch(Process process) throws IOException {
+    private static Optional<String> awaitBoot(Process process) throws IOException {
         var stream = process.getInputStream();
         var output = new StringBuilder();
-        var lastOutput = Duration.ZERO;
-        var begun = TimeMark.now();
-        while (Waiting.millis(100)) {
-            boolean hasEnded = !process.isAlive();
-            var used =
+        var cpuTimeAtLastOutput = Duration.ZERO;
+        var startNanos = TimeMark.now();
+        while (Await.sleepMillis(100)) {
+            boolean hasExited = !process.isAlive();
+            var cpuTime =
                     process.children()
                             .flatMap(child -> child.info().totalCpuDuration().stream())
                             .reduce(Duration.ZERO, Duration::plus);
             if (stream.available() > 0) {
                 output.append(
                         new String(stream.readNBytes(stream.available()), StandardCharsets.UTF_8));
-                lastOutput = used;
+                cpuTimeAtLastOutput = cpuTime;
             }
-            var failure = FAILURE.matcher(output);
-            if (output.indexOf(READY) >= 0) {
+            var kvmError = KVM_ERROR.matcher(output);
+            if (output.indexOf(READY_MARKER) >= 0) {
                 return Optional.empty();
-            } else if (failure.find()) {
-                return Optional.of(failure.group());
-            } else if (begun.isOlderThan(LIMIT)) {
-                return Optional.of("it did not boot within %d s".formatted(LIMIT.toSeconds()));
-            } else if (hasEnded) {
+            } else if (kvmError.find()) {
+                return Optional.of(kvmError.group());
+            } else if (startNanos.isOlderThan(BOOT_TIMEOUT)) {
+                return Optional.of("it did not boot within %d s".formatted(BOOT_TIMEOUT.toSeconds()));
+            } else if (hasExited) {
                 return Optional.of(
                         "QEMU exited: "
                                 + output.toString()
                                         .strip()
                                         .lines()
                                         .reduce("no output", (_, last) -> last));
-            } else if (used.minus(lastOutput).compareTo(LONGEST_SILENCE) > 0) {
+            } else if (cpuTime.minus(cpuTimeAtLastOutput).compareTo(MAX_CPU_TIME_WITHOUT_OUTPUT) > 0) {
                 return Optional.of(
                         NO_PROGRESS
-                                + " in %d s of CPU time".formatted(LONGEST_SILENCE.toSeconds()));
+                                + " in %d s of CPU time".formatted(MAX_CPU_TIME_WITHOUT_OUTPUT.toSeconds()));
             }
         }
         throw new InterruptedIOException("interrupted");

@@ -1,6 +1,6 @@
 package dev.belay.qemu.host;
 
-import dev.belay.decision.replica.CheckpointPace;
+import dev.belay.decision.replica.CheckpointDelayPolicy;
 import dev.belay.model.VmSpec;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.nio.file.Path;
@@ -14,36 +14,36 @@ import java.util.Optional;
  *     from one checkpoint to the next when nothing else asks for one. Each pauses the guest for
  *     tens of milliseconds, so shorter costs more; but one that is stuck because its second fell
  *     silent goes on at the next, so longer stalls longer
- * @param bounds what it may become
+ * @param delayBounds what it may become
  * @param latencyBudget how long what a guest says shall be held back at most for the next
  *     checkpoint, when its VM does not say
- * @param look how often each half looks whether its connections to the other stand
- * @param hung how long QEMU may leave even an out-of-band command unanswered. Generous: a loaded
+ * @param pollInterval how often each half looks whether its connections to the other stand
+ * @param hangTimeout how long QEMU may leave even an out-of-band command unanswered. Generous: a loaded
  *     server must not look like a dead one
- * @param join how long the guest may be paused at the end of a raise before that is given up
- * @param stall how long a raise may make no progress before it is given up
- * @param mirrorSilence how long the storage daemon with a copy of the disks of a VM at level
+ * @param joinTimeout how long the guest may be paused at the end of a raise before that is given up
+ * @param stallTimeout how long a raise may make no progress before it is given up
+ * @param mirrorTimeout how long the storage daemon with a copy of the disks of a VM at level
  *     RESTART may leave us unanswered; its guest's writes wait meanwhile
- * @param peerFlush how often a primary flushes its peer's disks, if the guest has written
- * @param proofs where it is kept that a QEMU was seen to run VMs in lockstep; empty: every QEMU is
+ * @param peerFlushInterval how often a primary flushes its peer's disks, if the guest has written
+ * @param selfTestResultsDir where it is kept that a QEMU was seen to run VMs in lockstep; empty: every QEMU is
  *     trusted to
  */
 @RecordBuilder
 public record PairSettings(
         Duration checkpointDelay,
-        CheckpointPace.Bounds bounds,
+        CheckpointDelayPolicy.Bounds delayBounds,
         Duration latencyBudget,
-        Duration look,
-        Duration hung,
-        Duration join,
-        Duration stall,
-        Duration mirrorSilence,
-        Duration peerFlush,
-        Optional<Path> proofs) {
+        Duration pollInterval,
+        Duration hangTimeout,
+        Duration joinTimeout,
+        Duration stallTimeout,
+        Duration mirrorTimeout,
+        Duration peerFlushInterval,
+        Optional<Path> selfTestResultsDir) {
     public static final PairSettings DEFAULT =
             new PairSettings(
                     Duration.ofMillis(400),
-                    new CheckpointPace.Bounds(Duration.ofMillis(100), Duration.ofSeconds(1)),
+                    new CheckpointDelayPolicy.Bounds(Duration.ofMillis(100), Duration.ofSeconds(1)),
                     Duration.ofMillis(400),
                     Duration.ofMillis(40),
                     Duration.ofMillis(1500),
@@ -54,42 +54,42 @@ public record PairSettings(
                     Optional.empty());
 
     /** For a pair that proves a QEMU. */
-    public static final PairSettings TRIAL =
-            with(
+    public static final PairSettings SELF_TEST =
+            of(
                     Duration.ofMillis(100),
-                    DEFAULT.bounds(),
+                    DEFAULT.delayBounds(),
                     DEFAULT.latencyBudget(),
-                    DEFAULT.mirrorSilence(),
+                    DEFAULT.mirrorTimeout(),
                     Optional.empty());
 
     /** How long what this VM's guest says shall be held back at most. */
-    public Duration budget(VmSpec spec) {
+    public Duration latencyBudgetFor(VmSpec spec) {
         return spec.latencyBudgetMillis().map(Duration::ofMillis).orElse(latencyBudget);
     }
 
     /** The first of its pair. */
-    public Duration checkpointDelay(VmSpec spec) {
-        var budget = budget(spec);
+    public Duration initialCheckpointDelay(VmSpec spec) {
+        var budget = latencyBudgetFor(spec);
         return budget.compareTo(checkpointDelay) < 0 ? budget : checkpointDelay;
     }
 
     /** The rest as usual. */
-    public static PairSettings with(
+    public static PairSettings of(
             Duration checkpointDelay,
-            CheckpointPace.Bounds bounds,
+            CheckpointDelayPolicy.Bounds delayBounds,
             Duration latencyBudget,
-            Duration mirrorSilence,
-            Optional<Path> proofs) {
+            Duration mirrorTimeout,
+            Optional<Path> selfTestResultsDir) {
         return new PairSettings(
                 checkpointDelay,
-                bounds,
+                delayBounds,
                 latencyBudget,
-                DEFAULT.look(),
-                DEFAULT.hung(),
-                DEFAULT.join(),
-                DEFAULT.stall(),
-                mirrorSilence,
-                DEFAULT.peerFlush(),
-                proofs);
+                DEFAULT.pollInterval(),
+                DEFAULT.hangTimeout(),
+                DEFAULT.joinTimeout(),
+                DEFAULT.stallTimeout(),
+                mirrorTimeout,
+                DEFAULT.peerFlushInterval(),
+                selfTestResultsDir);
     }
 }

@@ -12,10 +12,10 @@ public record QemuBuild(Path program, long size, long modifiedMillis) {
     /** Empty when it cannot be looked at. */
     public static Optional<QemuBuild> of(Path program) {
         try {
-            var real = program.toRealPath();
-            var file = Files.readAttributes(real, BasicFileAttributes.class);
+            var realPath = program.toRealPath();
+            var attributes = Files.readAttributes(realPath, BasicFileAttributes.class);
             return Optional.of(
-                    new QemuBuild(real, file.size(), file.lastModifiedTime().toMillis()));
+                    new QemuBuild(realPath, attributes.size(), attributes.lastModifiedTime().toMillis()));
         } catch (IOException e) {
             return Optional.empty();
         }

@@ -8,10 +8,10 @@ import java.time.Duration;
 /**
  * Where things are and how replicas run.
  *
- * @param system {@code qemu-system-x86_64}
+ * @param qemuBinary {@code qemu-system-x86_64}
  * @param storageDaemon {@code qemu-storage-daemon}
- * @param img {@code qemu-img}
- * @param leash {@code belay-leash}
+ * @param qemuImg {@code qemu-img}
+ * @param watchdog {@code belay-leash}
  * @param accel {@code kvm}, {@code tcg}, or several in order of preference with ':' between them
  * @param machine {@code pc} for the newest of that kind, or a versioned type
  * @param cpu empty: QEMU's default
@@ -20,17 +20,17 @@ import java.time.Duration;
  * @param disksDir the VMs' own disks: legs and overlays
  * @param serverName tells two nodes on one kernel apart in names of taps and nft tables
  * @param nbdAddress where storage daemons listen
- * @param lifelinePort there too, of the port that all leashes share; 0: none
+ * @param livenessPort there too, of the port that all leashes share; 0: none
  * @param killBudget how long before its deadline a leash acts
- * @param patience how long a start may wait for any one program
+ * @param timeout how long a start may wait for any one program
  * @param pairs how VMs in lockstep run
  */
 @RecordBuilder
 public record QemuSettings(
-        Path system,
+        Path qemuBinary,
         Path storageDaemon,
-        Path img,
-        Path leash,
+        Path qemuImg,
+        Path watchdog,
         String accel,
         String machine,
         String cpu,
@@ -38,13 +38,13 @@ public record QemuSettings(
         Path disksDir,
         String serverName,
         String nbdAddress,
-        int lifelinePort,
+        int livenessPort,
         Duration killBudget,
-        Duration patience,
+        Duration timeout,
         PairSettings pairs,
         ConfinementSettings confinement) {
 
-    public static final Duration DEFAULT_PATIENCE = Duration.ofSeconds(15);
+    public static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(15);
 
     public QemuSettings {
         runDir = runDir.toAbsolutePath().normalize();
@@ -52,27 +52,27 @@ public record QemuSettings(
     }
 
     /** The same, but for a QEMU that lies elsewhere; its programs have the same names there. */
-    public QemuSettings withProgramsIn(Path folder) {
+    public QemuSettings withProgramsIn(Path directory) {
         return QemuSettingsBuilder.builder(this)
-                .system(folder.resolve(system.getFileName()))
-                .storageDaemon(folder.resolve(storageDaemon.getFileName()))
-                .img(folder.resolve(img.getFileName()))
+                .qemuBinary(directory.resolve(qemuBinary.getFileName()))
+                .storageDaemon(directory.resolve(storageDaemon.getFileName()))
+                .qemuImg(directory.resolve(qemuImg.getFileName()))
                 .build();
     }
 
-    public QemuSettings withAccel(String other) {
-        return QemuSettingsBuilder.builder(this).accel(other).build();
+    public QemuSettings withAccel(String newAccel) {
+        return QemuSettingsBuilder.builder(this).accel(newAccel).build();
     }
 
     /** The library that is built from {@code seek.c}. VMs also run without it. */
     public Path seekLibrary() {
-        return leash.resolveSibling("belay-seek.so");
+        return watchdog.resolveSibling("belay-seek.so");
     }
 
     /** The TPM emulator next to QEMU, or else the one on the PATH. */
     public Path swtpm() {
-        var bundled = system.resolveSibling("swtpm");
-        return Files.isExecutable(bundled) ? bundled : program("", "swtpm");
+        var bundled = qemuBinary.resolveSibling("swtpm");
+        return Files.isExecutable(bundled) ? bundled : findProgram("", "swtpm");
     }
 
     public boolean prefersKvm() {
@@ -80,18 +80,18 @@ public record QemuSettings(
     }
 
     public UefiFiles uefi() {
-        return new UefiFiles(system);
+        return new UefiFiles(qemuBinary);
     }
 
     /** The configured program, or the one of that name on the PATH when none is configured. */
-    public static Path program(String configured, String name) {
+    public static Path findProgram(String configured, String name) {
         if (!configured.isBlank()) {
             return Path.of(configured).toAbsolutePath();
         }
         var path = System.getenv("PATH");
-        for (var folder : (path == null ? "/usr/bin" : path).split(":")) {
-            var candidate = Path.of(folder, name);
-            if (!folder.isBlank() && Files.isExecutable(candidate)) {
+        for (var directory : (path == null ? "/usr/bin" : path).split(":")) {
+            var candidate = Path.of(directory, name);
+            if (!directory.isBlank() && Files.isExecutable(candidate)) {
                 return candidate.toAbsolutePath();
             }
         }

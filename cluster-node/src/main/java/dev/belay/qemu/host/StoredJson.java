@@ -15,22 +15,22 @@ import java.util.Optional;
 
 /** How records lie in files that a later process of the node reads. */
 public final class StoredJson {
-    public static final ObjectMapper MAPPER = mapper();
+    public static final ObjectMapper MAPPER = createMapper();
 
     private StoredJson() {}
 
-    private static ObjectMapper mapper() {
-        var usual =
+    private static ObjectMapper createMapper() {
+        var defaults =
                 List.of(
                         VmSpec.of(new VmName("unnamed"), 0),
                         new DiskSpec("", DiskKind.SHARED, Optional.empty(), "", 0),
                         new NicSpec("", "", Optional.empty()));
-        return plain().registerModule(
+        return createBaseMapper().registerModule(
                         new SimpleModule()
-                                .setDeserializerModifier(new UsualFields(plain(), usual)));
+                                .setDeserializerModifier(new MissingFieldDefaults(createBaseMapper(), defaults)));
     }
 
-    private static ObjectMapper plain() {
+    private static ObjectMapper createBaseMapper() {
         return Mappers.componentsOnly()
                 .configure(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES, false)
                 .enable(SerializationFeature.INDENT_OUTPUT).build();

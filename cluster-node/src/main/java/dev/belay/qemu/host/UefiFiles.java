@@ -12,10 +12,10 @@ import java.util.Optional;
  * @param qemu {@code qemu-system-x86_64}
  */
 public record UefiFiles(Path qemu) {
-    private static final String FOLDER = "usr/share/OVMF";
+    private static final String OVMF_DIR = "usr/share/OVMF";
 
     /** Empty: QEMU has that firmware itself. */
-    public Optional<Path> code(Firmware firmware) {
+    public Optional<Path> firmwareImage(Firmware firmware) {
         return switch (firmware) {
             case BIOS -> Optional.empty();
             case UEFI -> Optional.of(find("OVMF_CODE_4M.fd"));
@@ -24,12 +24,12 @@ public record UefiFiles(Path qemu) {
     }
 
     /** The variables of a new VM with Secure Boot: it is on, and trusts Microsoft's keys. */
-    public Path firstVariables() {
+    public Path initialVariables() {
         return find("OVMF_VARS_4M.ms.fd");
     }
 
     private Path find(String name) {
-        var own = qemu.resolveSibling("..").resolve(FOLDER).resolve(name).normalize();
-        return Files.exists(own) ? own : Path.of("/", FOLDER, name);
+        var bundled = qemu.resolveSibling("..").resolve(OVMF_DIR).resolve(name).normalize();
+        return Files.exists(bundled) ? bundled : Path.of("/", OVMF_DIR, name);
     }
 }

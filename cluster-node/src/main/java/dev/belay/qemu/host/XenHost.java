@@ -11,12 +11,12 @@ import java.util.regex.Pattern;
 
 /** What Xen reports to its control domain (dom0). Blocks. */
 public final class XenHost {
-    private static final Duration LIMIT = Duration.ofSeconds(30);
+    private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(30);
     private static final Pattern SHUTDOWN_REASON =
             Pattern.compile("[0-9a-f-]{36} +(\\d+) +\\S+\\s*$");
 
     /** The state of a guest. */
-    public enum State {
+    public enum GuestState {
         RUNNING,
         POWERED_OFF,
         REBOOTED,
@@ -38,7 +38,7 @@ public final class XenHost {
     public static Optional<Integer> memoryMiB() {
         return Optional.of(List.of("xl", "info", "total_memory"))
                 .filter(_ -> isDom0())
-                .map(command -> Tool.run(LIMIT, command).output().strip())
+                .map(command -> Tool.run(COMMAND_TIMEOUT, command).output().strip())
                 .filter(text -> text.matches("\\d{1,9}"))
                 .map(Integer::valueOf);
     }
@@ -47,17 +47,17 @@ public final class XenHost {
      * Asks Xen, because libvirt reports a reboot as a shutdown. Without an answer, the guest counts
      * as running.
      */
-    public static State state(int domain) {
+    public static GuestState state(int domainId) {
         var output =
-                Tool.run(LIMIT, List.of("xl", "list", "-v", Integer.toString(domain))).output();
+                Tool.run(COMMAND_TIMEOUT, List.of("xl", "list", "-v", Integer.toString(domainId))).output();
         var reason = SHUTDOWN_REASON.matcher(output);
         if (!reason.find()) {
-            return output.contains("does not exist") ? State.DESTROYED : State.RUNNING;
+            return output.contains("does not exist") ? GuestState.DESTROYED : GuestState.RUNNING;
         }
         return switch (reason.group(1)) {
-            case "0" -> State.POWERED_OFF;
-            case "1" -> State.REBOOTED;
-            default -> State.CRASHED;
+            case "0" -> GuestState.POWERED_OFF;
+            case "1" -> GuestState.REBOOTED;
+            default -> GuestState.CRASHED;
         };
     }
 }

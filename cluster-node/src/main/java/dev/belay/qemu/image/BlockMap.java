@@ -21,7 +21,7 @@ public final class BlockMap {
             long start, long length, int depth, long fileEnd, boolean zero, boolean compressed) {}
 
     /** Returns by how many bytes an intact file may end before its data does. */
-    public static long slack(String format) {
+    public static long truncationTolerance(String format) {
         return switch (format) {
             case "vmdk", "vpc", "vdi" -> 0;
             // QEMU rounds the size up to whole sectors.
@@ -31,31 +31,31 @@ public final class BlockMap {
         };
     }
 
-    /** Passes each range to {@code ranges} on another thread. What that throws is passed on. */
+    /** Passes each range to {@code rangeConsumer} on another thread. What that throws is passed on. */
     public static Tool.Result read(
             QemuSettings settings,
-            List<String> image,
-            Consumer<Range> ranges,
+            List<String> imageArgs,
+            Consumer<Range> rangeConsumer,
             Tool.Listener listener)
             throws IOException {
         return QemuImgCommand.of(settings, "map", "--output=json")
-                .with(image.toArray(String[]::new))
-                .readingExtents(extent -> {
+                .with(imageArgs.toArray(String[]::new))
+                .toExtentReadingTool(extent -> {
                     if (extent.path("data").asBoolean()) {
-                        ranges.accept(parse(extent));
+                        rangeConsumer.accept(parse(extent));
                     }
                 })
                 .run(listener);
     }
 
-    private static Range parse(JsonNode range) {
-        long length = range.path("length").asLong();
+    private static Range parse(JsonNode extent) {
+        long length = extent.path("length").asLong();
         return new Range(
-                range.path("start").asLong(),
+                extent.path("start").asLong(),
                 length,
-                range.path("depth").asInt(),
-                range.has("offset") ? range.path("offset").asLong() + length : 0,
-                range.path("zero").asBoolean(),
-                range.path("compressed").asBoolean());
+                extent.path("depth").asInt(),
+                extent.has("offset") ? extent.path("offset").asLong() + length : 0,
+                extent.path("zero").asBoolean(),
+                extent.path("compressed").asBoolean());
     }
 }

@@ -16,22 +16,22 @@ import java.util.Optional;
 
 /** Whether the files that disks are, or begin as, can be used on this server. Blocks. */
 public final class ImageCheck {
-    private static final int MOST_BACKING_FILES = 64;
+    private static final int MAX_BACKING_FILES = 64;
 
     private final QemuSettings settings;
-    private final ImageEnd end;
+    private final ImageTruncationCheck truncationCheck;
 
     public ImageCheck(QemuSettings settings) {
         this.settings = settings;
-        this.end = new ImageEnd(settings);
+        this.truncationCheck = new ImageTruncationCheck(settings);
     }
 
     /** What was found out, or why it cannot be used. */
-    public sealed interface Look {}
+    public sealed interface FormatResult {}
 
-    public record Format(String format) implements Look {}
+    public record Format(String format) implements FormatResult {}
 
-    public record Unfit(String why) implements Look {}
+    public record Unusable(String reason) implements FormatResult {}
 
     /**
      * The format of a disk's file for which nobody gave one. Looked for once, before the VM is
@@ -39,69 +39,69 @@ public final class ImageCheck {
      * like qcow2, with any file of the server below it. So it is never guessed for a file that a
      * guest may have written to.
      */
-    public Look format(DiskSpec disk, String path) {
-        var named = ImageNames.format(path);
+    public FormatResult detectFormat(DiskSpec disk, String path) {
+        var formatFromName = ImageNames.format(path);
         try {
             return switch (ImageContent.of(Path.of(path))) {
-                case ImageContent.Qcow2 _ when named.equals(Optional.of("qcow2")) ->
+                case ImageContent.Qcow2 _ when formatFromName.equals(Optional.of("qcow2")) ->
                         new Format("qcow2");
                 case ImageContent.Qcow2 _
-                        when disk.writesToPath() || named.isPresent() || isBuiltOnOthers(path) ->
-                        new Unfit(
+                        when disk.writesToPath() || formatFromName.isPresent() || mayDependOnOtherFiles(path) ->
+                        new Unusable(
                                 "%s looks like a qcow2 image. If it is, set format: qcow2. If it is a raw disk to which a guest wrote a qcow2 header, set format: raw."
-                                        .formatted(what(disk, path)));
+                                        .formatted(describe(disk, path)));
                 case ImageContent.Qcow2 _ -> new Format("qcow2");
-                case ImageContent.Differencing _ ->
-                        new Unfit(what(disk, path) + " " + ImageContent.Differencing.WHY);
+                case ImageContent.DifferencingVhd _ ->
+                        new Unusable(describe(disk, path) + " " + ImageContent.DifferencingVhd.PROBLEM);
                 // A volume may hold anything, and none is downloaded.
-                case ImageContent.Foreign(var what, var remedy) when !path.startsWith("/dev/") ->
-                        new Unfit(
+                case ImageContent.Unsupported(var description, var remedy) when !path.startsWith("/dev/") ->
+                        new Unusable(
                                 "%s is %s. On this server, run: %s. Then specify the new file. To present the file to the guest unchanged, set format: raw."
-                                        .formatted(what(disk, path), what, remedy));
-                case ImageContent.Foreign _, ImageContent.Other _ ->
-                        named.equals(Optional.of("qcow2"))
-                                ? new Unfit(
+                                        .formatted(describe(disk, path), description, remedy));
+                case ImageContent.Unsupported _, ImageContent.Unrecognized _ ->
+                        formatFromName.equals(Optional.of("qcow2"))
+                                ? new Unusable(
                                         "%s is not a qcow2 image, despite its name. If it is a raw image, set format: raw."
-                                                .formatted(what(disk, path)))
+                                                .formatted(describe(disk, path)))
                                 : new Format("raw");
             };
         } catch (IOException e) {
-            return new Unfit("%s cannot be read: %s".formatted(what(disk, path), e.getMessage()));
+            return new Unusable("%s cannot be read: %s".formatted(describe(disk, path), e.getMessage()));
         }
     }
 
-    private boolean isBuiltOnOthers(String path) {
-        var info = info(path, "qcow2");
-        return !info.result().ok()
-                || info.told().has("backing-filename")
-                || info.told().at("/format-specific/data").has("data-file");
+    private boolean mayDependOnOtherFiles(String path) {
+        var info = queryInfo(path, "qcow2");
+        return !info.result().isSuccess()
+                || info.json().has("backing-filename")
+                || info.json().at("/format-specific/data").has("data-file");
     }
 
     /** What is wrong with a file that can be read. */
     public List<String> problems(DiskSpec disk, String path) {
         var problems = new ArrayList<String>();
-        var what = what(disk, path);
-        var info = info(path, disk.format());
-        if (!info.result().ok()) {
+        var description = describe(disk, path);
+        var info = queryInfo(path, disk.format());
+        if (!info.result().isSuccess()) {
             problems.add(
                     "%s is not a valid %s image: %s"
-                            .formatted(what, disk.format(), info.result().complaint()));
+                            .formatted(description, disk.format(), info.result().errorMessage()));
             return problems;
         }
-        long size = info.told().path("virtual-size").asLong();
+        long size = info.json().path("virtual-size").asLong();
         if (size <= 0) {
-            problems.add(what + " is empty.");
+            problems.add(description + " is empty.");
         }
-        if (disk.sizeMiB() > 0 && disk.sizeMiB() * ImageEnd.MIB < size) {
+        if (disk.sizeMiB() > 0 && disk.sizeMiB() * ImageTruncationCheck.MIB < size) {
             problems.add(
                     "%s is %d MiB, but sizeMiB is %d. A disk cannot be smaller than its image. Increase sizeMiB or omit it."
-                            .formatted(what, Math.ceilDiv(size, ImageEnd.MIB), disk.sizeMiB()));
+                            .formatted(description, Math.ceilDiv(size, ImageTruncationCheck.MIB), disk.sizeMiB()));
         }
-        missingBelow(info.told())
-                .ifPresent(missing ->
+        findMissingBackingFile(info.json())
+                .ifPresent(missingFile ->
                         problems.add(
                                 "%s depends on backing file %s, which does not exist on this server. Copy it here, or flatten the image on a machine that has both files: qemu-img convert -O qcow2 %s <new file>"
-                                        .formatted(what, missing, word(path))));
+                                        .formatted(description, missingFile, quote(path))));
         return problems;
     }
 
@@ -109,24 +109,24 @@ public final class ImageCheck {
      * Tells why a new disk cannot begin as its image is now, though it opens; empty: it can. The
      * files that an image is built on count, too.
      */
-    public Optional<String> unready(DiskSpec disk, String path) {
+    public Optional<String> newDiskProblem(DiskSpec disk, String path) {
         var file = path;
         var format = disk.format();
-        for (int depth = 0; depth < MOST_BACKING_FILES && file.startsWith("/"); depth++) {
-            var info = disk.kind().isMade() ? info(file, format, false) : info(file, format);
-            var why =
-                    QemuImgCommand.isLocked(info.result())
+        for (int depth = 0; depth < MAX_BACKING_FILES && file.startsWith("/"); depth++) {
+            var info = disk.kind().isMade() ? queryInfo(file, format, false) : queryInfo(file, format);
+            var reason =
+                    QemuImgCommand.isLockFailure(info.result())
                             ? Optional.of(
                                     "is in use: another program has it open for writing. Stop that program or use a copy of the file.")
-                            : end.trouble(Path.of(file), info.told().path("format").asText(format));
-            if (why.isPresent()) {
-                var below =
+                            : truncationCheck.findProblem(Path.of(file), info.json().path("format").asText(format));
+            if (reason.isPresent()) {
+                var backingClause =
                         file.equals(path)
                                 ? ""
-                                : " depends on backing file %s, which".formatted(word(file));
-                return Optional.of(what(disk, path) + below + " " + why.get());
+                                : " depends on backing file %s, which".formatted(quote(file));
+                return Optional.of(describe(disk, path) + backingClause + " " + reason.get());
             }
-            var image = info.told();
+            var image = info.json();
             file =
                     image.path("full-backing-filename")
                             .asText(image.path("backing-filename").asText());
@@ -136,12 +136,12 @@ public final class ImageCheck {
     }
 
     /** Tells why a file that can be read is of no use in a CD drive; empty: it may be. */
-    public Optional<String> unfitMedium(String drive, String path) {
-        return troubleOfMedium(Path.of(path))
-                .map(why -> "The ISO for drive '%s' (%s) %s".formatted(drive, word(path), why));
+    public Optional<String> isoProblem(String drive, String path) {
+        return isoContentProblem(Path.of(path))
+                .map(reason -> "The ISO for drive '%s' (%s) %s".formatted(drive, quote(path), reason));
     }
 
-    private Optional<String> troubleOfMedium(Path file) {
+    private Optional<String> isoContentProblem(Path file) {
         try {
             if (!Files.isRegularFile(file)) {
                 return Optional.empty();
@@ -152,27 +152,27 @@ public final class ImageCheck {
             return switch (ImageContent.of(file)) {
                 case ImageContent.Qcow2 _ ->
                         Optional.of("is a qcow2 image. Attach it as a disk instead.");
-                case ImageContent.Foreign(var what, var remedy) ->
-                        Optional.of("is %s. On this server, run: %s".formatted(what, remedy));
-                case ImageContent.Differencing _ -> Optional.of("is a VHD, not an ISO.");
-                case ImageContent.Other _ -> end.trouble(file, "raw");
+                case ImageContent.Unsupported(var description, var remedy) ->
+                        Optional.of("is %s. On this server, run: %s".formatted(description, remedy));
+                case ImageContent.DifferencingVhd _ -> Optional.of("is a VHD, not an ISO.");
+                case ImageContent.Unrecognized _ -> truncationCheck.findProblem(file, "raw");
             };
         } catch (IOException e) {
             return Optional.of("cannot be read: " + e.getMessage());
         }
     }
 
-    private static String what(DiskSpec disk, String path) {
-        return "The file for disk '%s' (%s)".formatted(disk.name(), word(path));
+    private static String describe(DiskSpec disk, String path) {
+        return "The file for disk '%s' (%s)".formatted(disk.name(), quote(path));
     }
 
     /** The first file that is not there of those that an image is built on. */
-    private Optional<String> missingBelow(JsonNode image) {
-        var above = image;
-        for (int depth = 0; depth < MOST_BACKING_FILES; depth++) {
+    private Optional<String> findMissingBackingFile(JsonNode image) {
+        var currentImage = image;
+        for (int depth = 0; depth < MAX_BACKING_FILES; depth++) {
             var file =
-                    above.path("full-backing-filename")
-                            .asText(above.path("backing-filename").asText());
+                    currentImage.path("full-backing-filename")
+                            .asText(currentImage.path("backing-filename").asText());
             // Others are served by something, and QEMU knows how to reach it.
             if (!file.startsWith("/")) {
                 return Optional.empty();
@@ -180,42 +180,42 @@ public final class ImageCheck {
             if (!Files.isReadable(Path.of(file))) {
                 return Optional.of(file);
             }
-            above = info(file, above.path("backing-filename-format").asText("")).told();
+            currentImage = queryInfo(file, currentImage.path("backing-filename-format").asText("")).json();
         }
         return Optional.empty();
     }
 
     /** The path in quotes where it needs them, so that blanks at its end can be seen. */
-    private static String word(String path) {
-        return Tool.word(path);
+    private static String quote(String path) {
+        return Tool.shellQuote(path);
     }
 
-    private record Info(Tool.Result result, JsonNode told) {}
+    private record ImageInfo(Tool.Result result, JsonNode json) {}
 
     /**
      * @param format empty: as QEMU finds out, which does the same when it opens the image
      */
-    private Info info(String path, String format) {
-        return info(path, format, true);
+    private ImageInfo queryInfo(String path, String format) {
+        return queryInfo(path, format, true);
     }
 
     /**
-     * @param mayBeInUse whether a program that writes to it, here or elsewhere, is no trouble
+     * @param ignoreWriteLock whether a program that writes to it, here or elsewhere, is no trouble
      */
-    private Info info(String path, String format, boolean mayBeInUse) {
+    private ImageInfo queryInfo(String path, String format, boolean ignoreWriteLock) {
         var command = QemuImgCommand.of(settings, "info", "--output=json");
-        if (mayBeInUse) {
+        if (ignoreWriteLock) {
             command.with("-U");
         }
         if (!format.isEmpty()) {
             command.with("-f", format);
         }
-        var result = command.with(path).run(settings.patience());
+        var result = command.with(path).run(settings.timeout());
         try {
-            return new Info(
-                    result, StoredJson.MAPPER.readTree(result.ok() ? result.output() : "{}"));
+            return new ImageInfo(
+                    result, StoredJson.MAPPER.readTree(result.isSuccess() ? result.output() : "{}"));
         } catch (JsonProcessingException e) {
-            return new Info(result, StoredJson.MAPPER.createObjectNode());
+            return new ImageInfo(result, StoredJson.MAPPER.createObjectNode());
         }
     }
 }

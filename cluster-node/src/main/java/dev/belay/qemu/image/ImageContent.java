@@ -12,33 +12,33 @@ import java.util.Locale;
 /** What a file holds, by its first bytes: its name may say anything. */
 public sealed interface ImageContent {
     /** Enough for the marks of all that is known here. */
-    int HEAD = 512;
+    int HEAD_BYTES = 512;
 
     record Qcow2() implements ImageContent {}
 
     /**
      * Cannot be used as it is.
      *
-     * @param what with an article
+     * @param description with an article
      * @param remedy a command that makes it usable
      */
-    record Foreign(String what, String remedy) implements ImageContent {}
+    record Unsupported(String description, String remedy) implements ImageContent {}
 
     /** A VHD that holds only the changes to a parent, as a Hyper-V checkpoint does. */
-    record Differencing() implements ImageContent {
+    record DifferencingVhd() implements ImageContent {
         static final String REMEDY =
                 "Merge it with its parent first: in Hyper-V delete the checkpoint or use Merge-VHD; in XenServer export the whole disk.";
-        static final String WHY =
+        static final String PROBLEM =
                 "is a differencing VHD and does not contain its parent's data. " + REMEDY;
     }
 
     /** Nothing that is known: a raw disk is made of anything. */
-    record Other() implements ImageContent {}
+    record Unrecognized() implements ImageContent {}
 
     /** Blocks. */
     static ImageContent of(Path file) throws IOException {
         try (var in = new RandomAccessFile(file.toFile(), "r")) {
-            var head = new byte[HEAD];
+            var head = new byte[HEAD_BYTES];
             int length = Math.max(0, in.read(head));
             return of(Arrays.copyOf(head, length), file.toString());
         }
@@ -46,44 +46,44 @@ public sealed interface ImageContent {
 
     static ImageContent of(byte[] head, String file) {
         // Version 1 has the same mark, and is another format.
-        if (begins(head, 0, "QFI\u00fb") && !begins(head, 0, Known.QCOW.mark)) {
+        if (hasMagic(head, 0, "QFI\u00fb") && !hasMagic(head, 0, Signature.QCOW.magic)) {
             return new Qcow2();
         }
         // QEMU would read zeros in place of its parent.
-        if (begins(head, 0, Known.VHD.mark) && begins(head, 60, "\0\0\0\4")) {
-            return new Differencing();
+        if (hasMagic(head, 0, Signature.VHD.magic) && hasMagic(head, 60, "\0\0\0\4")) {
+            return new DifferencingVhd();
         }
-        for (var known : Known.values()) {
-            if (begins(head, known.at, known.mark)) {
-                return new Foreign(known.what, known.remedy(file));
+        for (var signature : Signature.values()) {
+            if (hasMagic(head, signature.offset, signature.magic)) {
+                return new Unsupported(signature.description, signature.remedy(file));
             }
         }
         var text = new String(head, StandardCharsets.ISO_8859_1).stripLeading();
         return text.toLowerCase(Locale.ROOT).matches("(?s)<(!doctype )?html.*")
-                ? new Foreign(
+                ? new Unsupported(
                         "a web page, not an image",
-                        "curl -fLo %s <address>".formatted(Tool.word(file)))
-                : new Other();
+                        "curl -fLo %s <address>".formatted(Tool.shellQuote(file)))
+                : new Unrecognized();
     }
 
-    private static boolean begins(byte[] head, int at, String mark) {
-        var bytes = mark.getBytes(StandardCharsets.ISO_8859_1);
-        return head.length >= at + bytes.length
-                && Arrays.equals(head, at, at + bytes.length, bytes, 0, bytes.length);
+    private static boolean hasMagic(byte[] head, int offset, String magic) {
+        var bytes = magic.getBytes(StandardCharsets.ISO_8859_1);
+        return head.length >= offset + bytes.length
+                && Arrays.equals(head, offset, offset + bytes.length, bytes, 0, bytes.length);
     }
 
     /** Marks in ISO 8859-1. */
-    enum Known {
-        QCOW(0, "QFI\u00fb\0\0\0\1", "an old qcow image (version 1)", convert("qcow")),
-        QED(0, "QED\0", "a QED image", convert("qed")),
-        PARALLELS(0, "WithoutFreeSpace", "a Parallels image", convert("parallels")),
-        PARALLELS_LARGE(0, "WithouFreSpacExt", "a Parallels image", convert("parallels")),
-        VMDK(0, "KDMV", "a VMDK image", convert("vmdk")),
-        VMDK_OF_SERVERS(0, "COWD", "a VMDK image", convert("vmdk")),
-        VMDK_TEXT(0, "# Disk DescriptorFile", "a VMDK image", convert("vmdk")),
-        VHDX(0, "vhdxfile", "a VHDX image", convert("vhdx")),
-        VHD(0, "conectix", "a VHD image", convert("vpc")),
-        VDI(0x40, "\u007f\u0010\u00da\u00be", "a VDI image", convert("vdi")),
+    enum Signature {
+        QCOW(0, "QFI\u00fb\0\0\0\1", "an old qcow image (version 1)", convertCommand("qcow")),
+        QED(0, "QED\0", "a QED image", convertCommand("qed")),
+        PARALLELS(0, "WithoutFreeSpace", "a Parallels image", convertCommand("parallels")),
+        PARALLELS_LARGE(0, "WithouFreSpacExt", "a Parallels image", convertCommand("parallels")),
+        VMDK(0, "KDMV", "a VMDK image", convertCommand("vmdk")),
+        VMDK_ESX(0, "COWD", "a VMDK image", convertCommand("vmdk")),
+        VMDK_TEXT(0, "# Disk DescriptorFile", "a VMDK image", convertCommand("vmdk")),
+        VHDX(0, "vhdxfile", "a VHDX image", convertCommand("vhdx")),
+        VHD(0, "conectix", "a VHD image", convertCommand("vpc")),
+        VDI(0x40, "\u007f\u0010\u00da\u00be", "a VDI image", convertCommand("vdi")),
         XZ(0, "\u00fd7zXZ\0", "compressed", "unxz -k %s"),
         GZIP(0, "\u001f\u008b\b", "compressed", "gunzip -k %s"),
         LZ4(0, "\u0004\"M\u0018", "compressed", "unlz4 %s"),
@@ -93,27 +93,27 @@ public sealed interface ImageContent {
         SEVEN_ZIP(0, "7z\u00bc\u00af'\u001c", "a 7z archive", "7z x %s"),
         TAR(257, "ustar", "a tar archive", "tar -xf %s");
 
-        private final int at;
-        private final String mark;
-        private final String what;
-        private final String command;
+        private final int offset;
+        private final String magic;
+        private final String description;
+        private final String remedyTemplate;
 
-        Known(int at, String mark, String what, String command) {
-            this.at = at;
-            this.mark = mark;
-            this.what = what;
-            this.command = command;
+        Signature(int offset, String magic, String description, String remedyTemplate) {
+            this.offset = offset;
+            this.magic = magic;
+            this.description = description;
+            this.remedyTemplate = remedyTemplate;
         }
 
-        private static String convert(String format) {
+        private static String convertCommand(String format) {
             return "qemu-img convert -f " + format + " -O qcow2 %s %s";
         }
 
         private String remedy(String file) {
-            var ending = file.replaceAll("\\.[A-Za-z0-9]{1,5}$", "") + ".qcow2";
-            var target = ending.equals(file) ? file + ".converted.qcow2" : ending;
-            var words = List.of(Tool.word(file), Tool.word(target));
-            return command.formatted(words.toArray());
+            var qcow2Name = file.replaceAll("\\.[A-Za-z0-9]{1,5}$", "") + ".qcow2";
+            var target = qcow2Name.equals(file) ? file + ".converted.qcow2" : qcow2Name;
+            var args = List.of(Tool.shellQuote(file), Tool.shellQuote(target));
+            return remedyTemplate.formatted(args.toArray());
         }
     }
 }

@@ -16,7 +16,7 @@ public final class QemuImgCommand {
     private QemuImgCommand() {}
 
     public static QemuImgCommand of(QemuSettings settings, String... args) {
-        return new QemuImgCommand().with(settings.img().toString()).with(args);
+        return new QemuImgCommand().with(settings.qemuImg().toString()).with(args);
     }
 
     /** Begins a conversion that reports its progress. */
@@ -30,8 +30,8 @@ public final class QemuImgCommand {
     }
 
     /** Lowers the CPU priority, so that guests go first. */
-    public QemuImgCommand nice(String... options) {
-        command.addAll(0, List.of(options));
+    public QemuImgCommand withLowPriority(String... niceOptions) {
+        command.addAll(0, List.of(niceOptions));
         command.addFirst("nice");
         return this;
     }
@@ -45,7 +45,7 @@ public final class QemuImgCommand {
      * Sets whether writes bypass the page cache. Otherwise gigabytes may be flushed at once, and a
      * drive that is unresponsive for seconds counts as failed.
      */
-    public QemuImgCommand directWrites(boolean direct) {
+    public QemuImgCommand withDirectWrites(boolean direct) {
         return with("-t", direct ? "none" : "writeback");
     }
 
@@ -55,29 +55,29 @@ public final class QemuImgCommand {
     }
 
     /** Prepares a command that may run for as long as it makes progress. */
-    public Tool tool() {
+    public Tool toTool() {
         return Tool.of(command);
     }
 
-    /** Like {@link #tool}, and parses the output of {@code info} or {@code measure}. */
-    public Tool readingJson(Consumer<JsonNode> document) {
-        return tool().withOutput(output -> document.accept(StoredJson.MAPPER.readTree(output)));
+    /** Like {@link #toTool}, and parses the output of {@code info} or {@code measure}. */
+    public Tool toJsonReadingTool(Consumer<JsonNode> jsonConsumer) {
+        return toTool().withOutputReader(output -> jsonConsumer.accept(StoredJson.MAPPER.readTree(output)));
     }
 
-    /** Like {@link #tool}, and streams the extents of {@code map}, which may be millions. */
-    public Tool readingExtents(Consumer<JsonNode> extents) {
+    /** Like {@link #toTool}, and streams the extents of {@code map}, which may be millions. */
+    public Tool toExtentReadingTool(Consumer<JsonNode> extentConsumer) {
         var reader = StoredJson.MAPPER.readerFor(JsonNode.class);
-        return tool().withOutput(output -> {
-            try (var all = reader.<JsonNode>readValues(output)) {
-                while (all.hasNextValue()) {
-                    extents.accept(all.nextValue());
+        return toTool().withOutputReader(output -> {
+            try (var extentIterator = reader.<JsonNode>readValues(output)) {
+                while (extentIterator.hasNextValue()) {
+                    extentConsumer.accept(extentIterator.nextValue());
                 }
             }
         });
     }
 
     /** Whether it did nothing because another program has the image open and writes to it. */
-    static boolean isLocked(Tool.Result said) {
-        return !said.ok() && said.output().contains(" lock");
+    static boolean isLockFailure(Tool.Result result) {
+        return !result.isSuccess() && result.output().contains(" lock");
     }
 }

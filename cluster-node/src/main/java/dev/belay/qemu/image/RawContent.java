@@ -11,97 +11,97 @@ import java.nio.charset.StandardCharsets;
  * system could use one that is shorter.
  */
 final class RawContent {
-    private static final int SECTOR = 512;
+    private static final int SECTOR_BYTES = 512;
 
-    private static final int TABLE = 446;
-    private static final int ENTRY = 16;
-    private static final int PROTECTIVE = 0xEE;
+    private static final int MBR_TABLE_OFFSET = 446;
+    private static final int MBR_ENTRY_BYTES = 16;
+    private static final int GPT_PROTECTIVE_TYPE = 0xEE;
 
     /** All systems make as many; a table with more is not read. */
-    private static final int MOST_PARTITIONS = 128;
+    private static final int MAX_GPT_ENTRIES = 128;
 
-    private static final int GPT_ENTRY = 128;
+    private static final int GPT_ENTRY_BYTES = 128;
 
-    private static final int CD_DESCRIPTOR = 0x8000;
+    private static final int CD_DESCRIPTOR_OFFSET = 0x8000;
 
-    private static final int EXT_DESCRIPTOR = 1024;
+    private static final int EXT_SUPERBLOCK_OFFSET = 1024;
     private static final int EXT_MAGIC = 0xEF53;
-    private static final int EXT_LARGEST_BLOCK = 6;
+    private static final int EXT_MAX_LOG_BLOCK_SIZE = 6;
 
     private RawContent() {}
 
     /** In bytes; 0 when it holds nothing that is known here. */
-    static long end(FileChannel disk) throws IOException {
-        var first = read(disk, 0, SECTOR);
-        if (first.limit() < SECTOR) {
+    static long minLength(FileChannel disk) throws IOException {
+        var bootSector = read(disk, 0, SECTOR_BYTES);
+        if (bootSector.limit() < SECTOR_BYTES) {
             return 0;
         }
-        var cd = read(disk, CD_DESCRIPTOR, SECTOR);
-        if (begins(cd, "\1CD001")) {
+        var cdDescriptor = read(disk, CD_DESCRIPTOR_OFFSET, SECTOR_BYTES);
+        if (startsWith(cdDescriptor, "\1CD001")) {
             // Such an image may have partitions, too, for sticks. They are rounded up.
-            return Integer.toUnsignedLong(cd.getInt(80)) * Short.toUnsignedInt(cd.getShort(128));
+            return Integer.toUnsignedLong(cdDescriptor.getInt(80)) * Short.toUnsignedInt(cdDescriptor.getShort(128));
         }
-        var gpt = read(disk, SECTOR, SECTOR);
-        if (begins(gpt, "EFI PART")) {
-            return gpt(disk, gpt);
+        var gptHeader = read(disk, SECTOR_BYTES, SECTOR_BYTES);
+        if (startsWith(gptHeader, "EFI PART")) {
+            return lastGptPartitionEnd(disk, gptHeader);
         }
-        var ext = read(disk, EXT_DESCRIPTOR, SECTOR);
-        if (ext.limit() == SECTOR && Short.toUnsignedInt(ext.getShort(56)) == EXT_MAGIC) {
-            return ext(ext);
+        var superblock = read(disk, EXT_SUPERBLOCK_OFFSET, SECTOR_BYTES);
+        if (superblock.limit() == SECTOR_BYTES && Short.toUnsignedInt(superblock.getShort(56)) == EXT_MAGIC) {
+            return extFileSystemLength(superblock);
         }
-        return first.getShort(510) == (short) 0xAA55 ? partitions(first) : 0;
+        return bootSector.getShort(510) == (short) 0xAA55 ? lastMbrPartitionEnd(bootSector) : 0;
     }
 
     /** Whether it is for CD drives. Some of Windows have only what UDF writes there. */
-    static boolean isMedium(FileChannel file) throws IOException {
-        var descriptor = read(file, CD_DESCRIPTOR, SECTOR);
-        return begins(descriptor, "\1CD001") || begins(descriptor, "\0BEA01");
+    static boolean isIso(FileChannel file) throws IOException {
+        var descriptor = read(file, CD_DESCRIPTOR_OFFSET, SECTOR_BYTES);
+        return startsWith(descriptor, "\1CD001") || startsWith(descriptor, "\0BEA01");
     }
 
-    private static long gpt(FileChannel disk, ByteBuffer header) throws IOException {
-        int count = header.getInt(80);
-        if (count < 1 || count > MOST_PARTITIONS || header.getInt(84) != GPT_ENTRY) {
+    private static long lastGptPartitionEnd(FileChannel disk, ByteBuffer header) throws IOException {
+        int entryCount = header.getInt(80);
+        if (entryCount < 1 || entryCount > MAX_GPT_ENTRIES || header.getInt(84) != GPT_ENTRY_BYTES) {
             return 0;
         }
-        var entries = read(disk, header.getLong(72) * SECTOR, count * GPT_ENTRY);
+        var entries = read(disk, header.getLong(72) * SECTOR_BYTES, entryCount * GPT_ENTRY_BYTES);
         long end = 0;
-        for (int at = 0; at + GPT_ENTRY <= entries.limit(); at += GPT_ENTRY) {
-            boolean isUsed = entries.getLong(at) != 0 || entries.getLong(at + 8) != 0;
-            end = Math.max(end, isUsed ? (entries.getLong(at + 40) + 1) * SECTOR : 0);
+        for (int offset = 0; offset + GPT_ENTRY_BYTES <= entries.limit(); offset += GPT_ENTRY_BYTES) {
+            boolean isUsed = entries.getLong(offset) != 0 || entries.getLong(offset + 8) != 0;
+            end = Math.max(end, isUsed ? (entries.getLong(offset + 40) + 1) * SECTOR_BYTES : 0);
         }
         return end;
     }
 
-    private static long partitions(ByteBuffer first) {
+    private static long lastMbrPartitionEnd(ByteBuffer bootSector) {
         long end = 0;
-        for (int at = TABLE; at < TABLE + 4 * ENTRY; at += ENTRY) {
-            int state = Byte.toUnsignedInt(first.get(at));
-            int type = Byte.toUnsignedInt(first.get(at + 4));
-            if (state != 0 && state != 0x80) {
+        for (int offset = MBR_TABLE_OFFSET; offset < MBR_TABLE_OFFSET + 4 * MBR_ENTRY_BYTES; offset += MBR_ENTRY_BYTES) {
+            int bootFlag = Byte.toUnsignedInt(bootSector.get(offset));
+            int type = Byte.toUnsignedInt(bootSector.get(offset + 4));
+            if (bootFlag != 0 && bootFlag != 0x80) {
                 return 0; // It is a file system's first sector, which ends in the same mark.
             }
-            if (type != 0 && type != PROTECTIVE) {
-                long begin = Integer.toUnsignedLong(first.getInt(at + 8));
-                long length = Integer.toUnsignedLong(first.getInt(at + 12));
-                end = Math.max(end, (begin + length) * SECTOR);
+            if (type != 0 && type != GPT_PROTECTIVE_TYPE) {
+                long startSector = Integer.toUnsignedLong(bootSector.getInt(offset + 8));
+                long sectorCount = Integer.toUnsignedLong(bootSector.getInt(offset + 12));
+                end = Math.max(end, (startSector + sectorCount) * SECTOR_BYTES);
             }
         }
         return end;
     }
 
-    private static long ext(ByteBuffer descriptor) {
-        int block = descriptor.getInt(24);
-        return block < 0 || block > EXT_LARGEST_BLOCK
+    private static long extFileSystemLength(ByteBuffer superblock) {
+        int logBlockSize = superblock.getInt(24);
+        return logBlockSize < 0 || logBlockSize > EXT_MAX_LOG_BLOCK_SIZE
                 ? 0
-                : Integer.toUnsignedLong(descriptor.getInt(4)) * (1024L << block);
+                : Integer.toUnsignedLong(superblock.getInt(4)) * (1024L << logBlockSize);
     }
 
-    private static boolean begins(ByteBuffer text, String mark) {
-        var bytes = mark.getBytes(StandardCharsets.US_ASCII);
-        return text.limit() == SECTOR && text.slice(0, bytes.length).equals(ByteBuffer.wrap(bytes));
+    private static boolean startsWith(ByteBuffer sector, String magic) {
+        var bytes = magic.getBytes(StandardCharsets.US_ASCII);
+        return sector.limit() == SECTOR_BYTES && sector.slice(0, bytes.length).equals(ByteBuffer.wrap(bytes));
     }
 
-    private static ByteBuffer read(FileChannel disk, long at, int length) throws IOException {
-        return ImageEnd.read(disk, at, length).order(ByteOrder.LITTLE_ENDIAN);
+    private static ByteBuffer read(FileChannel disk, long offset, int length) throws IOException {
+        return ImageTruncationCheck.read(disk, offset, length).order(ByteOrder.LITTLE_ENDIAN);
     }
 }

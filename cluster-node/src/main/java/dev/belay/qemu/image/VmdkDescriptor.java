@@ -1,6 +1,6 @@
 package dev.belay.qemu.image;
 
-import dev.belay.input.Fields;
+import dev.belay.input.FieldReader;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
@@ -18,83 +18,83 @@ public final class VmdkDescriptor {
     /** QEMU reads no more of a descriptor. */
     public static final int MAX_BYTES = 1 << 20;
 
-    private static final int SECTOR = 512;
+    private static final int SECTOR_BYTES = 512;
     private static final Pattern EXTENT =
             Pattern.compile("(RW|RDONLY|NOACCESS)\\s++(\\d{1,12})\\s++(\\w{1,20})");
-    private static final Set<String> TYPES =
+    private static final Set<String> SUPPORTED_EXTENT_TYPES =
             Set.of("FLAT", "SPARSE", "VMFS", "VMFSSPARSE", "SESPARSE");
 
     private final boolean isEmbedded;
-    private final boolean isBareExtent;
+    private final boolean isExtentWithoutDescriptor;
 
     /** Values have one character per byte. */
     private final Map<String, String> settings = new HashMap<>();
 
-    private long sectors;
+    private long totalSectors;
     private Optional<String> unsupportedExtent = Optional.empty();
     private boolean hasUtf8Names = true;
 
     /** Parses the first {@link #MAX_BYTES} of a descriptor, or of a sparse file that embeds one. */
     public VmdkDescriptor(byte[] head) {
-        var all = new String(head, StandardCharsets.ISO_8859_1);
-        isEmbedded = all.startsWith("KDMV");
-        int start = isEmbedded ? Math.min(SECTOR, all.length()) : 0;
-        int end = all.indexOf('\0', start);
-        all.substring(start, end < 0 ? all.length() : end)
+        var text = new String(head, StandardCharsets.ISO_8859_1);
+        isEmbedded = text.startsWith("KDMV");
+        int start = isEmbedded ? Math.min(SECTOR_BYTES, text.length()) : 0;
+        int end = text.indexOf('\0', start);
+        text.substring(start, end < 0 ? text.length() : end)
                 .lines()
                 .map(String::strip)
-                .forEach(this::parse);
-        isBareExtent =
-                all.startsWith("COWD")
-                        || all.startsWith("\u00be\u00ba\u00fe\u00ca")
+                .forEach(this::parseLine);
+        isExtentWithoutDescriptor =
+                text.startsWith("COWD")
+                        || text.startsWith("\u00be\u00ba\u00fe\u00ca")
                         || (isEmbedded && end == start);
     }
 
-    private void parse(String line) {
+    private void parseLine(String line) {
         var extent = EXTENT.matcher(line);
-        int equals = line.indexOf('=');
+        int equalsIndex = line.indexOf('=');
         if (extent.lookingAt()) {
-            sectors += Long.parseLong(extent.group(2));
+            totalSectors += Long.parseLong(extent.group(2));
             hasUtf8Names &= isUtf8(line);
-            if (!extent.group(1).equals("RW") || !TYPES.contains(extent.group(3))) {
+            if (!extent.group(1).equals("RW") || !SUPPORTED_EXTENT_TYPES.contains(extent.group(3))) {
                 unsupportedExtent = Optional.of(extent.group(1) + " " + extent.group(3));
             }
-        } else if (equals > 0) {
+        } else if (equalsIndex > 0) {
             settings.putIfAbsent(
-                    line.substring(0, equals).strip().toLowerCase(Locale.ROOT),
-                    line.substring(equals + 1).strip().replace("\"", ""));
+                    line.substring(0, equalsIndex).strip().toLowerCase(Locale.ROOT),
+                    line.substring(equalsIndex + 1).strip().replace("\"", ""));
         }
     }
 
-    private static String decoded(String bytes, Charset charset) {
-        return new String(bytes.getBytes(StandardCharsets.ISO_8859_1), charset);
+    private static String decode(String undecodedText, Charset charset) {
+        return new String(undecodedText.getBytes(StandardCharsets.ISO_8859_1), charset);
     }
 
-    private static boolean isUtf8(String bytes) {
-        return decoded(bytes, StandardCharsets.UTF_8).indexOf('\ufffd') < 0;
+    private static boolean isUtf8(String undecodedText) {
+        return decode(undecodedText, StandardCharsets.UTF_8).indexOf('\ufffd') < 0;
     }
 
     /** Returns whether the file is any part of a VMDK other than a flat extent. */
     boolean isVmdk() {
-        return isEmbedded || isBareExtent || (sectors > 0 && settings.containsKey("createtype"));
+        return isEmbedded || isExtentWithoutDescriptor || (totalSectors > 0 && settings.containsKey("createtype"));
     }
 
-    private String get(String key) {
+    private String setting(String key) {
         return settings.getOrDefault(key, "");
     }
 
     private String encoding() {
-        return get("encoding").matches("[A-Za-z][\\w-]{0,39}") ? get("encoding") : "UNKNOWN";
+        return setting("encoding").matches("[A-Za-z][\\w-]{0,39}") ? setting("encoding") : "UNKNOWN";
     }
 
     /** Returns the path that the parent disk had on the old host. */
     public Optional<String> parent() {
-        var hint = get("parentfilenamehint");
+        var hint = setting("parentfilenamehint");
         var charset =
                 isUtf8(hint)
                         ? StandardCharsets.UTF_8
                         : Charset.forName(encoding(), StandardCharsets.UTF_8);
-        return Optional.of(decoded(hint, charset)).filter(name -> !name.isEmpty());
+        return Optional.of(decode(hint, charset)).filter(name -> !name.isEmpty());
     }
 
     /**
@@ -104,29 +104,29 @@ public final class VmdkDescriptor {
      */
     public record Defect(String cause, String remedy) {}
 
-    private static Optional<Defect> found(String cause, String remedy) {
+    private static Optional<Defect> defectOf(String cause, String remedy) {
         return Optional.of(new Defect(cause, remedy));
     }
 
     /** Returns what is wrong regardless of how QEMU reads the file. */
     public Optional<Defect> defect() {
-        if (isBareExtent) {
-            return found(
+        if (isExtentWithoutDescriptor) {
+            return defectOf(
                     "is only a part of a VMDK.",
                     "Use the small descriptor file, whose name has no suffix such as -delta, -sesparse or -s001.");
         }
         var sectorSize = settings.getOrDefault("ddb.logicalsectorsize", "512");
         if (!sectorSize.equals("512")) {
-            return found(
+            return defectOf(
                     "has logical sectors of %s bytes, but Belay's disks have 512."
-                            .formatted(Fields.shown(sectorSize)),
+                            .formatted(FieldReader.toDisplayText(sectorSize)),
                     "In the guest, copy the data to a new disk with 512-byte sectors.");
         }
         // An exported stream is always complete, whatever ID its exporter left in it.
         if (parent().isEmpty()
-                && !get("parentcid").matches("(?i)f*|0*")
-                && !get("createtype").equals("streamOptimized")) {
-            return found(
+                && !setting("parentcid").matches("(?i)f*|0*")
+                && !setting("createtype").equals("streamOptimized")) {
+            return defectOf(
                     "is a snapshot, but does not name its parent.",
                     "Restore its parentFileNameHint, or merge the snapshots in VMware.");
         }
@@ -134,7 +134,7 @@ public final class VmdkDescriptor {
             return Optional.empty(); // Its only extent is the file itself.
         }
         if (!hasUtf8Names) {
-            return found(
+            return defectOf(
                     "names its files in the encoding %s, which QEMU cannot read."
                             .formatted(encoding()),
                     "Convert this descriptor with iconv -f %s -t UTF-8.".formatted(encoding()));
@@ -147,11 +147,11 @@ public final class VmdkDescriptor {
 
     /** Returns a defect if QEMU's size of the disk is not the sum of the extents. */
     public Optional<Defect> sizeDefect(long qemuBytes) {
-        return isEmbedded || qemuBytes == sectors * SECTOR
+        return isEmbedded || qemuBytes == totalSectors * SECTOR_BYTES
                 ? Optional.empty()
-                : found(
+                : defectOf(
                         "lists extents of %d bytes in total, but QEMU reads %d."
-                                .formatted(sectors * SECTOR, qemuBytes),
+                                .formatted(totalSectors * SECTOR_BYTES, qemuBytes),
                         "Remove any blank line directly before an extent, and check that the extent files belong to this disk.");
     }
 }

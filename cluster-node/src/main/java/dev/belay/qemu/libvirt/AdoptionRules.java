@@ -11,110 +11,110 @@ import java.util.function.UnaryOperator;
 final class AdoptionRules {
     private static final int MAX_DISKS = 14;
     private static final int MAX_NICS = 4;
-    private static final Set<String> PORTABLE =
+    private static final Set<String> PORTABLE_DEVICES =
             Set.of(
                     "emulator controller graphics sound audio video redirfilter watchdog memballoon rng panic iommu hub"
                             .split(" "));
-    private static final Set<String> LOCAL_BACKENDS =
+    private static final Set<String> ALLOWED_CHAR_DEVICE_TYPES =
             Set.of("pty null file unix vc spicevmc spiceport qemu-vdagent".split(" "));
 
-    private final Tag domain;
-    private final List<String> found = new ArrayList<>();
+    private final XmlElement domain;
+    private final List<String> obstacles = new ArrayList<>();
 
-    private AdoptionRules(Tag domain) {
+    private AdoptionRules(XmlElement domain) {
         this.domain = domain;
     }
 
     /** Returns each obstacle with its remedy, in full sentences. */
-    static List<String> obstacles(Tag domain, UnaryOperator<String> networks) {
+    static List<String> findObstacles(XmlElement domain, UnaryOperator<String> networkLookup) {
         var rules = new AdoptionRules(domain);
-        rules.machine();
-        domain.all("devices")
+        rules.checkMachine();
+        domain.findAll("devices")
                 .forEach(devices ->
-                        devices.children().forEach(device -> rules.device(device, networks)));
-        return rules.found.stream().distinct().toList();
+                        devices.children().forEach(device -> rules.checkDevice(device, networkLookup)));
+        return rules.obstacles.stream().distinct().toList();
     }
 
-    private void machine() {
-        refuseIf(
+    private void checkMachine() {
+        addObstacleIf(
                 !Set.of("x86_64", "i686").contains(domain.get("os/type", "arch")),
                 "Only x86 guests can be adopted.");
-        refuseIf(
-                Definition.isXen(domain) && domain.text("os/type").equals("hvm"),
+        addObstacleIf(
+                DomainDefinition.isXen(domain) && domain.text("os/type").equals("hvm"),
                 "Xen HVM guests have emulated NICs that Belay cannot fence. Switch the guest to PV or PVH, or move it to KVM with belay vm import.");
-        refuseIf(
+        addObstacleIf(
                 domain.has("launchSecurity"),
                 "Encrypted memory ties the VM to this server. Remove <launchSecurity>.");
-        for (var part : domain.children()) {
-            refuseIf(
-                    part.name().contains(":"),
+        for (var element : domain.children()) {
+            addObstacleIf(
+                    element.name().contains(":"),
                     "Belay cannot tell what <"
-                            + part.name()
+                            + element.name()
                             + "> does. Remove it with virsh edit.");
         }
-        int disks = Definition.disks(domain).size();
-        refuseIf(disks < 1 || disks > MAX_DISKS, "The VM must have 1 to " + MAX_DISKS + " disks.");
-        refuseIf(
-                domain.all("devices/interface").size() > MAX_NICS,
+        int diskCount = DomainDefinition.diskElements(domain).size();
+        addObstacleIf(diskCount < 1 || diskCount > MAX_DISKS, "The VM must have 1 to " + MAX_DISKS + " disks.");
+        addObstacleIf(
+                domain.findAll("devices/interface").size() > MAX_NICS,
                 "The VM can have at most " + MAX_NICS + " NICs. Remove the others.");
-        refuseIf(
+        addObstacleIf(
                 !Set.of("", "file").contains(domain.get("os/nvram", "type")),
                 "The UEFI variables are not in a file. Copy them to one, and update <nvram>.");
     }
 
-    private void device(Tag device, UnaryOperator<String> networks) {
+    private void checkDevice(XmlElement device, UnaryOperator<String> networkLookup) {
         var type = device.get("type");
         switch (device.name()) {
-            case "disk" -> disk(device);
-            case "interface" -> nic(device, networks);
+            case "disk" -> checkDisk(device);
+            case "interface" -> checkNic(device, networkLookup);
             case "tpm" ->
-                    refuseIf(
+                    addObstacleIf(
                             !device.get("backend", "type").equals("emulator")
                                     || device.get("backend", "version").equals("1.2")
                                     || device.has("backend/encryption")
                                     || device.has("backend/source"),
                             "Only an emulated, unencrypted TPM 2.0 with its state in the default location can follow the VM to another server. Suspend BitLocker or similar, then replace or remove the TPM.");
             case "hostdev" ->
-                    found.add(
+                    obstacles.add(
                             "A passed-through "
                                     + type
                                     + " device ties the VM to this server. Remove it.");
             case "filesystem" ->
-                    found.add(
+                    obstacles.add(
                             "A shared directory ties the VM to this server. Remove it, and use NFS or SMB in the guest.");
             case "input" ->
-                    refuseIf(
+                    addObstacleIf(
                             device.has("source"),
                             "A passed-through input device ties the VM to this server. Remove it.");
             case "serial", "parallel", "console", "channel", "redirdev" ->
-                    refuseIf(
-                            !LOCAL_BACKENDS.contains(type),
+                    addObstacleIf(
+                            !ALLOWED_CHAR_DEVICE_TYPES.contains(type),
                             "A <%s> device of type %s cannot fail over. Remove it, or change its type to pty."
                                     .formatted(device.name(), type));
             default ->
-                    refuseIf(
-                            !PORTABLE.contains(device.name()),
+                    addObstacleIf(
+                            !PORTABLE_DEVICES.contains(device.name()),
                             "A <" + device.name() + "> device cannot fail over. Remove it.");
         }
     }
 
-    private void disk(Tag disk) {
+    private void checkDisk(XmlElement disk) {
         var name = "Disk " + disk.get("target", "dev");
         var type = disk.get("type");
         if (!disk.get("device").equals("disk")) {
-            refuseIf(
+            addObstacleIf(
                     disk.has("source") && !(type.equals("file") && disk.has("readonly")),
                     name
                             + " is a passed-through, remote or writable drive. Eject its medium, or remove it.");
             return;
         }
-        refuseIf(
+        addObstacleIf(
                 !Set.of("file", "block").contains(type),
                 name
                         + " has the type "
                         + type
                         + ". Give the path of a file or block device instead.");
-        refuseIf(
+        addObstacleIf(
                 !Set.of("", "raw", "qcow2").contains(disk.get("driver", "type")),
                 name + " is neither raw nor qcow2. Convert it with qemu-img convert.");
         for (var feature :
@@ -124,37 +124,37 @@ final class AdoptionRules {
                         "encryption",
                         "source/encryption",
                         "source/slices")) {
-            refuseIf(
+            addObstacleIf(
                     disk.has(feature),
                     "%s uses <%s>, which Belay does not support. Replace it with a plain image."
                             .formatted(name, feature.replace("source/", "")));
         }
     }
 
-    private void nic(Tag nic, UnaryOperator<String> networks) {
+    private void checkNic(XmlElement nic, UnaryOperator<String> networkLookup) {
         var name = "NIC " + nic.get("mac", "address");
-        refuseIf(
-                Definition.bridge(nic, networks).isEmpty() || nic.has("virtualport"),
+        addObstacleIf(
+                DomainDefinition.bridge(nic, networkLookup).isEmpty() || nic.has("virtualport"),
                 name
                         + " is not on a plain Linux bridge. NAT, routed, macvtap and Open vSwitch networks cannot fail over. Attach it to a bridge that all servers have.");
         for (var feature : List.of("filterref", "port", "script", "backenddomain", "bandwidth")) {
-            refuseIf(
+            addObstacleIf(
                     nic.has(feature),
                     "%s uses <%s>, which Belay would not apply. Remove it."
                             .formatted(name, feature));
         }
-        refuseIf(
+        addObstacleIf(
                 nic.has("vlan")
-                        && (Definition.isXen(domain) || nic.get("vlan", "trunk").equals("yes")),
+                        && (DomainDefinition.isXen(domain) || nic.get("vlan", "trunk").equals("yes")),
                 name + " has a VLAN setting that Belay cannot apply. Use a bridge for each VLAN.");
-        refuseIf(
+        addObstacleIf(
                 !Set.of("", "1").contains(nic.get("driver", "queues")),
                 name + " has several queues. Remove the queues setting.");
     }
 
-    private void refuseIf(boolean condition, String why) {
+    private void addObstacleIf(boolean condition, String reason) {
         if (condition) {
-            found.add(why);
+            obstacles.add(reason);
         }
     }
 }

@@ -1,6 +1,6 @@
 package dev.belay.qemu.libvirt;
 
-import dev.belay.model.Adopted;
+import dev.belay.model.AdoptedDomain;
 import dev.belay.model.VmSpec;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.XenHost;
@@ -15,7 +15,7 @@ import java.util.stream.Stream;
  * Checks an adopted VM against this server's files, without calling libvirt or changing anything.
  */
 public final class DomainCheck {
-    public static final String RUNS_OUTSIDE =
+    public static final String RUNNING_OUTSIDE_BELAY =
             "The VM is running there outside Belay. Shut it down.";
 
     private DomainCheck() {}
@@ -37,16 +37,16 @@ public final class DomainCheck {
         var adopted = spec.adopted().get();
         var virsh = Virsh.local();
         var problems = new ArrayList<String>();
-        var stored = virsh.stored(adopted.domain());
-        var status = virsh.status(adopted.domain());
-        if (!stored.isEmpty() && !stored.contains(adopted.uuid())) {
+        var storedXml = virsh.storedXml(adopted.domain());
+        var statusXml = virsh.statusXml(adopted.domain());
+        if (!storedXml.isEmpty() && !storedXml.contains(adopted.uuid())) {
             problems.add(
                     "libvirt has another VM named '%s' on this server. Rename one with virsh domrename."
                             .formatted(adopted.domain()));
-        } else if (!status.isEmpty() && !status.contains("<belay:start ")) {
-            problems.add(RUNS_OUTSIDE);
+        } else if (!statusXml.isEmpty() && !statusXml.contains("<belay:start ")) {
+            problems.add(RUNNING_OUTSIDE_BELAY);
         }
-        Definition.of(spec).requiredFiles().stream()
+        DomainDefinition.of(spec).requiredFiles().stream()
                 .filter(file -> !Files.exists(Path.of(file)))
                 .forEach(file ->
                         problems.add(
@@ -59,31 +59,31 @@ public final class DomainCheck {
      * Says whether the running VM was paused, or its devices were changed. Those would bypass the
      * mirror and the packet filter.
      */
-    public static Optional<String> liveChange(Adopted adopted, String status) {
-        if (status.contains("<domstatus state='paused' reason='user'")) {
+    public static Optional<String> externalChangeWarning(AdoptedDomain adopted, String statusXml) {
+        if (statusXml.contains("<domstatus state='paused' reason='user'")) {
             return Optional.of(
                     "the VM was paused in libvirt. Resume it on its server: virsh resume "
-                            + Tool.word(adopted.domain()));
+                            + Tool.shellQuote(adopted.domain()));
         }
 
-        return Stream.of(status)
+        return Stream.of(statusXml)
                 .filter(xml -> !xml.isEmpty())
-                .flatMap(xml -> Tag.parse(xml).all("domain").stream())
-                .filter(live -> !devices(live).equals(devices(Tag.parse(adopted.definition()))))
+                .flatMap(xml -> XmlElement.parse(xml).findAll("domain").stream())
+                .filter(liveDomain -> !deviceIds(liveDomain).equals(deviceIds(XmlElement.parse(adopted.definition()))))
                 .findFirst()
                 .map(_ ->
                         "a device or ISO was changed in libvirt while the VM is running, and is not protected. Undo that, or stop and start the VM");
     }
 
-    private static List<String> devices(Tag domain) {
+    private static List<String> deviceIds(XmlElement domain) {
         return Stream.of(
-                        Definition.media(domain),
-                        domain.all("devices/disk/target").stream().map(target -> target.get("dev")),
-                        domain.all("devices/interface/mac").stream().map(mac -> mac.get("address")),
+                        DomainDefinition.removableMediaPaths(domain),
+                        domain.findAll("devices/disk/target").stream().map(target -> target.get("dev")),
+                        domain.findAll("devices/interface/mac").stream().map(mac -> mac.get("address")),
                         Stream.of("hostdev", "filesystem", "memory", "shmem")
-                                .flatMap(name -> domain.all("devices/" + name).stream())
-                                .map(Tag::name))
-                .flatMap(part -> part)
+                                .flatMap(name -> domain.findAll("devices/" + name).stream())
+                                .map(XmlElement::name))
+                .flatMap(ids -> ids)
                 .sorted()
                 .toList();
     }

@@ -14,18 +14,18 @@ import java.util.stream.Stream;
  */
 public final class StartDefinition {
     /** Followed by the instance's run directory, this argument identifies its QEMU. */
-    public static final String MARKER = "authz-simple,id=belay,identity=";
+    public static final String IDENTITY_ARG_PREFIX = "authz-simple,id=belay,identity=";
 
     private final VmSpec spec;
     private final StartDirectory directory;
-    private final Tag domain;
+    private final XmlElement domain;
 
     public StartDefinition(VmSpec spec, StartDirectory directory) {
         this.spec = spec;
         this.directory = directory;
-        domain = Tag.parse(spec.adopted().orElseThrow().definition());
+        domain = XmlElement.parse(spec.adopted().orElseThrow().definition());
         domain.remove("metadata/belay:start")
-                .child("metadata")
+                .getOrAddChild("metadata")
                 .add("belay:start")
                 .set("xmlns:belay", "urn:belay:vm")
                 .set("ticket", directory.ticket());
@@ -36,30 +36,30 @@ public final class StartDefinition {
      *
      * @param arguments must create the block node {@code vd<k>} for each disk
      */
-    public StartDefinition onQemu(List<String> taps, List<String> arguments) {
+    public StartDefinition forQemu(List<String> taps, List<String> arguments) {
         domain.set("xmlns:qemu", "http://libvirt.org/schemas/domain/qemu/1.0");
         // Only Belay may decide to start a guest again.
-        domain.child("on_poweroff").setText("destroy");
-        domain.child("on_crash").setText("destroy");
-        spec.hardware().generationId().ifPresent(id -> domain.child("genid").setText(id));
-        var disks = Definition.disks(domain);
+        domain.getOrAddChild("on_poweroff").setText("destroy");
+        domain.getOrAddChild("on_crash").setText("destroy");
+        spec.hardware().generationId().ifPresent(id -> domain.getOrAddChild("genid").setText(id));
+        var disks = DomainDefinition.diskElements(domain);
         for (int k = 0; k < disks.size(); k++) {
-            disk(disks.get(k), k);
+            adaptDisk(disks.get(k), k);
         }
         // Mirroring changes the block graph, which is tested only in QEMU's main thread.
         Stream.concat(
-                        domain.all("devices/controller/driver").stream(),
-                        domain.all("devices/disk/driver").stream())
+                        domain.findAll("devices/controller/driver").stream(),
+                        domain.findAll("devices/disk/driver").stream())
                 .forEach(driver -> driver.unset("iothread").remove("iothreads"));
-        var nics = domain.all("devices/interface");
+        var nics = domain.findAll("devices/interface");
         for (int k = 0; k < nics.size(); k++) {
             var nic = nics.get(k).set("type", "ethernet").remove("source", "target", "vlan");
             nic.add("target").set("dev", taps.get(k)).set("managed", "no");
             if (nic.get("model", "type").startsWith("virtio")) {
-                nic.child("driver").set("name", "qemu");
+                nic.getOrAddChild("driver").set("name", "qemu");
             }
         }
-        domain.all("devices/tpm")
+        domain.findAll("devices/tpm")
                 .forEach(tpm ->
                         tpm.remove("backend")
                                 .add("backend")
@@ -68,7 +68,7 @@ public final class StartDefinition {
                                 .set("type", "unix")
                                 .set("mode", "connect")
                                 .set("path", directory.tpmSocket().toString()));
-        var line = domain.add("qemu:commandline");
+        var commandLine = domain.add("qemu:commandline");
         Stream.concat(
                         Stream.of(
                                 "-chardev",
@@ -78,34 +78,34 @@ public final class StartDefinition {
                                 "-qmp",
                                 "chardev:qmp0"),
                         arguments.stream())
-                .forEach(word -> line.add("qemu:arg").set("value", word));
+                .forEach(arg -> commandLine.add("qemu:arg").set("value", arg));
         return this;
     }
 
-    private void disk(Tag disk, int k) {
-        var alias = "ua-vblk" + k;
+    private void adaptDisk(XmlElement disk, int index) {
+        var alias = "ua-vblk" + index;
         var overrides =
-                domain.child("qemu:override")
+                domain.getOrAddChild("qemu:override")
                         .add("qemu:device")
                         .set("alias", alias)
                         .add("qemu:frontend");
-        override(overrides, "drive", "vd" + k);
+        addOverride(overrides, "drive", "vd" + index);
         if (disk.get("target", "bus").equals("scsi") && !disk.has("serial")) {
             // libvirt derives this ID from the alias, and the guest names the disk after it.
-            override(
+            addOverride(
                     overrides,
                     "device_id",
                     "drive-"
                             + (disk.has("alias")
                                     ? disk.get("alias", "name")
                                     : Stream.of("controller", "bus", "target", "unit")
-                                            .map(part -> disk.get("address", part))
+                                            .map(attribute -> disk.get("address", attribute))
                                             .collect(Collectors.joining("-", "scsi", ""))));
         }
-        disk.child("alias").set("name", alias);
-        Definition.setSource(disk, "file", directory.disk(k));
+        disk.getOrAddChild("alias").set("name", alias);
+        DomainDefinition.setSource(disk, "file", directory.disk(index));
         var driver =
-                disk.child("driver")
+                disk.getOrAddChild("driver")
                         .unset("io", "copy_on_read", "detect_zeroes", "discard_no_unref")
                         .remove("metadata_cache");
         // The placeholder is on tmpfs, which has no direct I/O.
@@ -118,24 +118,24 @@ public final class StartDefinition {
                 .set("error_policy", "stop")
                 .set(
                         "rerror_policy",
-                        spec.disks().get(k).kind() == DiskKind.MIRRORED ? "report" : "stop");
+                        spec.disks().get(index).kind() == DiskKind.MIRRORED ? "report" : "stop");
     }
 
-    private static void override(Tag frontend, String name, String value) {
+    private static void addOverride(XmlElement frontend, String name, String value) {
         frontend.add("qemu:property").set("name", name).set("type", "string").set("value", value);
     }
 
     /** Adapts the domain for Xen, with a block device for each disk. */
-    public StartDefinition onXen(List<String> vifs, List<Path> devices) {
+    public StartDefinition forXen(List<String> vifs, List<Path> devices) {
         // A reboot would create a new domain, with a NIC that no packet filter guards.
         Stream.of("on_poweroff", "on_reboot", "on_crash")
-                .forEach(event -> domain.child(event).setText("preserve"));
-        var disks = Definition.disks(domain);
+                .forEach(event -> domain.getOrAddChild(event).setText("preserve"));
+        var disks = DomainDefinition.diskElements(domain);
         for (int k = 0; k < disks.size(); k++) {
-            Definition.setSource(disks.get(k), "block", devices.get(k));
+            DomainDefinition.setSource(disks.get(k), "block", devices.get(k));
             disks.get(k).remove("driver").add("driver").set("name", "phy").set("type", "raw");
         }
-        var nics = domain.all("devices/interface");
+        var nics = domain.findAll("devices/interface");
         for (int k = 0; k < nics.size(); k++) {
             var nic = nics.get(k).set("type", "bridge").remove("source", "target");
             nic.add("source").set("bridge", spec.nics().get(k).bridge());
@@ -146,7 +146,7 @@ public final class StartDefinition {
 
     /** Logs the first serial port, unless it already has a log. */
     public StartDefinition withSerialLog(Path file) {
-        domain.all("devices/serial").stream()
+        domain.findAll("devices/serial").stream()
                 .limit(1)
                 .filter(serial -> !serial.has("log"))
                 .forEach(serial ->
@@ -156,7 +156,7 @@ public final class StartDefinition {
 
     /** Marks the start, so that the site's hooks can skip it. */
     StartDefinition asTrial() {
-        domain.child("metadata").child("belay:start").set("trial", "yes");
+        domain.getOrAddChild("metadata").getOrAddChild("belay:start").set("trial", "yes");
         return this;
     }
 

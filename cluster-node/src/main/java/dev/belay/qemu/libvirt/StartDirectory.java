@@ -18,15 +18,15 @@ import java.util.stream.Stream;
  */
 public record StartDirectory(String ticket) {
     private static final Path ROOT = Path.of("/run/belay-libvirt");
-    private static final int SECTOR = 512;
-    private static final Duration LABEL_LIMIT = Duration.ofSeconds(10);
+    private static final int SECTOR_BYTES = 512;
+    private static final Duration CHCON_TIMEOUT = Duration.ofSeconds(10);
 
-    public static StartDirectory next() {
+    public static StartDirectory random() {
         return new StartDirectory(UUID.randomUUID().toString());
     }
 
     /** Returns the directory that a symbolic link points to. */
-    public static Optional<StartDirectory> linkedBy(Path link) {
+    public static Optional<StartDirectory> fromLink(Path link) {
         try {
             return Optional.of(
                     new StartDirectory(String.valueOf(Files.readSymbolicLink(link).getFileName())));
@@ -40,8 +40,8 @@ public record StartDirectory(String ticket) {
     }
 
     /** The placeholder for a disk of QEMU, or the mount point for a disk of Xen. */
-    public Path disk(int k) {
-        return path().resolve("disk" + k);
+    public Path disk(int index) {
+        return path().resolve("disk" + index);
     }
 
     Path tpmSocket() {
@@ -52,27 +52,27 @@ public record StartDirectory(String ticket) {
         return ROOT.resolve(ticket + ".ticket");
     }
 
-    public void create(int disks) throws IOException {
+    public void create(int diskCount) throws IOException {
         Files.setPosixFilePermissions(
                 Files.createDirectories(ROOT), PosixFilePermissions.fromString("rwx--x--x"));
         Files.createDirectory(
                 path(),
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-        for (int k = 0; k < disks; k++) {
-            Files.write(disk(k), new byte[SECTOR]);
+        for (int k = 0; k < diskCount; k++) {
+            Files.write(disk(k), new byte[SECTOR_BYTES]);
         }
         Files.createFile(ticketFile());
     }
 
     /** Changes the directory's owner last, so that the user cannot swap a file first. */
-    void handTo(int user) throws IOException {
+    void changeOwner(int uid) throws IOException {
         if (Files.exists(Path.of("/sys/fs/selinux/enforce"))) {
             // libvirt labels no path in qemu:commandline. If this fails, QEMU reports the denial.
-            Tool.run(LABEL_LIMIT, List.of("chcon", "-R", "-t", "svirt_image_t", path().toString()));
+            Tool.run(CHCON_TIMEOUT, List.of("chcon", "-R", "-t", "svirt_image_t", path().toString()));
         }
         try (var files = Files.list(path())) {
             for (var file : Stream.concat(files, Stream.of(path())).toList()) {
-                Files.setAttribute(file, "unix:uid", user, LinkOption.NOFOLLOW_LINKS);
+                Files.setAttribute(file, "unix:uid", uid, LinkOption.NOFOLLOW_LINKS);
             }
         }
     }

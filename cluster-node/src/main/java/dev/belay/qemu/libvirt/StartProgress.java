@@ -13,25 +13,25 @@ import java.util.regex.Pattern;
 
 /** Waits for a start as long as QEMU is allocating the guest's memory. Blocks. */
 final class StartProgress {
-    private static final Pattern MEMORY = Pattern.compile("(?:VmRSS|HugetlbPages):\\s+(\\d+) kB");
-    private static final Duration POLL = Duration.ofMillis(50);
+    private static final Pattern MEMORY_FIELD = Pattern.compile("(?:VmRSS|HugetlbPages):\\s+(\\d+) kB");
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
     private StartProgress() {}
 
-    /** Runs the call, and interrupts it once {@code allocated} has not grown for the limit. */
-    static Tool.Result await(Supplier<Tool.Result> call, LongSupplier allocated, Duration limit) {
+    /** Runs the call, and interrupts it once {@code allocatedMemory} has not grown for the limit. */
+    static Tool.Result await(Supplier<Tool.Result> call, LongSupplier allocatedMemory, Duration stallTimeout) {
         var result = new CompletableFuture<Tool.Result>();
         var thread =
                 Thread.ofVirtual().name("virsh-create").start(() -> result.complete(call.get()));
-        long most = 0;
-        var grewAt = TimeMark.now();
+        long maxAllocated = 0;
+        var lastGrowthNanos = TimeMark.now();
         try {
-            while (!thread.join(POLL)) {
-                long now = allocated.getAsLong();
-                if (now > most) {
-                    most = now;
-                    grewAt = TimeMark.now();
-                } else if (grewAt.isOlderThan(limit)) {
+            while (!thread.join(POLL_INTERVAL)) {
+                long currentAllocated = allocatedMemory.getAsLong();
+                if (currentAllocated > maxAllocated) {
+                    maxAllocated = currentAllocated;
+                    lastGrowthNanos = TimeMark.now();
+                } else if (lastGrowthNanos.isOlderThan(stallTimeout)) {
                     thread.interrupt();
                 }
             }
@@ -47,9 +47,9 @@ final class StartProgress {
         try {
             var status =
                     Files.readString(Path.of("/proc", Files.readString(pidFile).strip(), "status"));
-            return MEMORY.matcher(status)
+            return MEMORY_FIELD.matcher(status)
                     .results()
-                    .mapToLong(found -> Long.parseLong(found.group(1)))
+                    .mapToLong(match -> Long.parseLong(match.group(1)))
                     .sum();
         } catch (IOException _) {
             return 0;

@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 
 /** Empty disks for a trial start, and a node of each block driver that the real VM will need. */
 final class TrialDisks implements Closeable {
-    private static final long SIZE = 1 << 20;
+    private static final long SIZE_BYTES = 1 << 20;
     private static final int HANDSHAKE_BYTES = 152;
     private static final int MAX_REQUEST_BYTES = 4096;
 
@@ -28,19 +28,19 @@ final class TrialDisks implements Closeable {
      * prevents starts, and a VM that is already adopted can run without them.
      */
     List<String> arguments(VmSpec spec, boolean isAdoption) {
-        var nodes = new ArrayList<String>();
+        var blockNodes = new ArrayList<String>();
         for (int k = 0; k < spec.disks().size(); k++) {
-            nodes.add("null-co,read-zeroes=on,node-name=vd" + k);
+            blockNodes.add("null-co,read-zeroes=on,node-name=vd" + k);
         }
-        nodes.add(
+        blockNodes.add(
                 "nbd,node-name=remote,server.type=inet,server.host=%s,server.port=%d"
                         .formatted(
                                 server.getInetAddress().getHostAddress(), server.getLocalPort()));
-        if (isAdoption && !spec.mirroredDisks().isEmpty()) {
-            nodes.add("blkdebug,node-name=gap,image.driver=null-co,image.size=" + SIZE);
-            nodes.add("quorum,node-name=both,vote-threshold=2,children.0=remote,children.1=gap");
+        if (isAdoption && !spec.mirroredDiskIndexes().isEmpty()) {
+            blockNodes.add("blkdebug,node-name=gap,image.driver=null-co,image.size=" + SIZE_BYTES);
+            blockNodes.add("quorum,node-name=both,vote-threshold=2,children.0=remote,children.1=gap");
         }
-        return nodes.stream().flatMap(node -> Stream.of("-blockdev", node)).toList();
+        return blockNodes.stream().flatMap(blockNode -> Stream.of("-blockdev", blockNode)).toList();
     }
 
     /** Answers the NBD handshake without options. No device uses the export, so that is enough. */
@@ -49,7 +49,7 @@ final class TrialDisks implements Closeable {
                 ByteBuffer.allocate(HANDSHAKE_BYTES)
                         .put("NBDMAGICIHAVEOPT".getBytes(StandardCharsets.US_ASCII))
                         .putShort((short) 0)
-                        .putLong(SIZE)
+                        .putLong(SIZE_BYTES)
                         .putShort((short) 1); // NBD_FLAG_HAS_FLAGS
         try (var client = server.accept()) {
             client.getOutputStream().write(handshake.array());

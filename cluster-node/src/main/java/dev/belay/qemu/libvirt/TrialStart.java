@@ -1,6 +1,6 @@
 package dev.belay.qemu.libvirt;
 
-import dev.belay.model.Adopted;
+import dev.belay.model.AdoptedDomain;
 import dev.belay.model.VmSpec;
 import dev.belay.os.DurableFile;
 import dev.belay.os.Sha256;
@@ -21,12 +21,12 @@ import java.util.stream.IntStream;
  * Blocks.
  */
 public final class TrialStart {
-    static final String FAILED = "The trial start failed. ";
-    private static final Path RESULTS = Path.of("/run/belay-libvirt");
-    private static final Duration RELOAD_LIMIT = Duration.ofSeconds(5);
+    static final String FAILURE_PREFIX = "The trial start failed. ";
+    private static final Path RESULTS_DIR = Path.of("/run/belay-libvirt");
+    private static final Duration RELOAD_TIMEOUT = Duration.ofSeconds(5);
 
     /** Starts an empty TPM on a socket. */
-    public interface Tpm {
+    public interface TpmLauncher {
         Closeable listen(VmSpec spec, Path socket) throws IOException;
     }
 
@@ -35,42 +35,42 @@ public final class TrialStart {
     /**
      * Returns the last result for this definition: an empty text if it passed, or else the problem.
      */
-    public static Optional<String> result(Adopted adopted) {
+    public static Optional<String> lastResult(AdoptedDomain adopted) {
         var hash = Sha256.hex(adopted.definition());
-        return Optional.of(Virsh.read(file(adopted.uuid())))
+        return Optional.of(Virsh.readOrEmpty(resultFile(adopted.uuid())))
                 .filter(text -> text.startsWith(hash))
                 .map(text -> text.substring(hash.length()));
     }
 
     /** Returns why the last trial failed, whatever its definition was. */
-    public static Optional<String> problem(String uuid) {
-        return Optional.of(Virsh.read(file(uuid)).replaceFirst("^[0-9a-f]{64}", ""))
+    public static Optional<String> lastFailure(String uuid) {
+        return Optional.of(Virsh.readOrEmpty(resultFile(uuid)).replaceFirst("^[0-9a-f]{64}", ""))
                 .filter(text -> !text.isEmpty());
     }
 
-    static void record(Adopted adopted, String problem) throws IOException {
-        DurableFile.write(file(adopted.uuid()), Sha256.hex(adopted.definition()) + problem);
+    static void recordResult(AdoptedDomain adopted, String problem) throws IOException {
+        DurableFile.write(resultFile(adopted.uuid()), Sha256.hex(adopted.definition()) + problem);
     }
 
-    static void forget(String uuid) throws IOException {
-        Files.deleteIfExists(file(uuid));
+    static void deleteResult(String uuid) throws IOException {
+        Files.deleteIfExists(resultFile(uuid));
     }
 
-    private static Path file(String uuid) {
-        return RESULTS.resolve(uuid + ".trial");
+    private static Path resultFile(String uuid) {
+        return RESULTS_DIR.resolve(uuid + ".trial");
     }
 
     /**
      * Fails with the problem. The domain must be claimed and defined, and no instance may be
      * running here.
      */
-    public static void run(Domain domain, VmSpec spec, Tpm tpm) throws IOException {
-        if (attempt(domain, spec, tpm)) {
+    public static void run(LockedDomain domain, VmSpec spec, TpmLauncher tpmLauncher) throws IOException {
+        if (startAndCheckHook(domain, spec, tpmLauncher)) {
             return;
         }
-        Hook.reload();
-        for (var begun = TimeMark.now(); !attempt(domain, spec, tpm); ) {
-            if (begun.isOlderThan(RELOAD_LIMIT)) {
+        LibvirtHook.reloadLibvirt();
+        for (var startNanos = TimeMark.now(); !startAndCheckHook(domain, spec, tpmLauncher); ) {
+            if (startNanos.isOlderThan(RELOAD_TIMEOUT)) {
                 throw new HypervisorException(
                         "libvirt does not run Belay's hook. Restart it: systemctl restart libvirtd (or virtqemud).",
                         true);
@@ -88,9 +88,9 @@ public final class TrialStart {
     }
 
     /** Returns whether the hook ran. */
-    private static boolean attempt(Domain domain, VmSpec spec, Tpm tpm) throws IOException {
+    private static boolean startAndCheckHook(LockedDomain domain, VmSpec spec, TpmLauncher tpmLauncher) throws IOException {
         var adopted = spec.adopted().orElseThrow();
-        var directory = StartDirectory.next();
+        var directory = StartDirectory.random();
         var definition = new StartDefinition(spec, directory).asTrial();
         var taps =
                 IntStream.range(0, spec.nics().size())
@@ -108,29 +108,29 @@ public final class TrialStart {
             try (var disks = new TrialDisks();
                     Closeable _ =
                             spec.hardware().hasTpm()
-                                    ? tpm.listen(spec, directory.tpmSocket())
+                                    ? tpmLauncher.listen(spec, directory.tpmSocket())
                                     : () -> {}) {
                 // Huge pages that the trial took could be missing for a real start.
                 domain.createPaused(
                         spec,
                         definition
                                 .without("memoryBacking")
-                                .onQemu(taps, disks.arguments(spec, !domain.isAdopted())),
+                                .forQemu(taps, disks.arguments(spec, !domain.isAdopted())),
                         directory);
             }
             return Files.notExists(directory.ticketFile());
         } catch (HypervisorException e) {
-            var why = String.valueOf(e.getMessage());
-            if (spec.runsOnXen() && why.contains(Hook.REFUSAL)) {
+            var error = String.valueOf(e.getMessage());
+            if (spec.runsOnXen() && error.contains(LibvirtHook.REFUSAL_MESSAGE)) {
                 return true;
             }
-            throw new HypervisorException(FAILED + why + remedy(why), true);
+            throw new HypervisorException(FAILURE_PREFIX + error + remedy(error), true);
         } finally {
             // A canceled adoption must not leave the trial running.
             boolean interrupted = Thread.interrupted();
             directory.remove();
             Taps.delete(taps);
-            Virsh.local().destroyOwn(adopted.domain(), adopted.uuid());
+            Virsh.local().destroyIfStartedByBelay(adopted.domain(), adopted.uuid());
             if (interrupted) {
                 Thread.currentThread().interrupt();
             }

@@ -1,6 +1,6 @@
 package dev.belay.qemu.libvirt;
 
-import dev.belay.model.Adopted;
+import dev.belay.model.AdoptedDomain;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.XenHost;
@@ -17,59 +17,59 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** This server's libvirt, for one driver. Blocks, but never without a limit. */
-public record Virsh(Adopted.Driver driver) {
-    private static final int MIN_VERSION = 9;
+public record Virsh(AdoptedDomain.Driver driver) {
+    private static final int MIN_LIBVIRT_VERSION = 9;
 
     /** Older ones cannot migrate while the TPM's disk is exported. */
-    private static final int MIN_QEMU_FOR_TPM = 10;
+    private static final int MIN_QEMU_VERSION_FOR_TPM = 10;
 
-    private static final Duration QUERY_LIMIT = Duration.ofSeconds(30);
-    private static final Duration CHANGE_LIMIT = Duration.ofMinutes(3);
-    private static final Pattern DAEMON = Pattern.compile("daemon: (\\d{1,4})\\.\\S+");
-    private static final Pattern HYPERVISOR = Pattern.compile("hypervisor: \\w+ (\\d{1,4})\\.\\S+");
+    private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(30);
+    private static final Duration CHANGE_TIMEOUT = Duration.ofMinutes(3);
+    private static final Pattern DAEMON_VERSION = Pattern.compile("daemon: (\\d{1,4})\\.\\S+");
+    private static final Pattern HYPERVISOR_VERSION = Pattern.compile("hypervisor: \\w+ (\\d{1,4})\\.\\S+");
 
     public static Virsh local() {
-        return new Virsh(XenHost.isDom0() ? Adopted.Driver.XEN : Adopted.Driver.QEMU);
+        return new Virsh(XenHost.isDom0() ? AdoptedDomain.Driver.XEN : AdoptedDomain.Driver.QEMU);
     }
 
     public static boolean isInstalled() {
-        return Files.isExecutable(QemuSettings.program("", "virsh"));
+        return Files.isExecutable(QemuSettings.findProgram("", "virsh"));
     }
 
     /** The driver's name in libvirt's paths. */
-    String directory() {
-        return driver == Adopted.Driver.XEN ? "libxl" : "qemu";
+    String driverDirectory() {
+        return driver == AdoptedDomain.Driver.XEN ? "libxl" : "qemu";
     }
 
     /** Returns libvirt's version, and fails if it is unusable. */
-    public String version(boolean needsTpm) {
-        return version(query("version", "--daemon"), needsTpm);
+    public String checkVersion(boolean needsTpm) {
+        return checkVersion(query("version", "--daemon"), needsTpm);
     }
 
-    static String version(String output, boolean needsTpm) {
-        var daemon = DAEMON.matcher(output);
-        if (!daemon.find() || Integer.parseInt(daemon.group(1)) < MIN_VERSION) {
+    static String checkVersion(String output, boolean needsTpm) {
+        var daemon = DAEMON_VERSION.matcher(output);
+        if (!daemon.find() || Integer.parseInt(daemon.group(1)) < MIN_LIBVIRT_VERSION) {
             throw new HypervisorException(
                     "libvirt is too old. Upgrade it to %d.0 or later, or use belay vm import."
-                            .formatted(MIN_VERSION),
+                            .formatted(MIN_LIBVIRT_VERSION),
                     true);
         }
-        var qemu = HYPERVISOR.matcher(output);
-        if (needsTpm && (!qemu.find() || Integer.parseInt(qemu.group(1)) < MIN_QEMU_FOR_TPM)) {
+        var qemu = HYPERVISOR_VERSION.matcher(output);
+        if (needsTpm && (!qemu.find() || Integer.parseInt(qemu.group(1)) < MIN_QEMU_VERSION_FOR_TPM)) {
             throw new HypervisorException(
                     "Replicating a TPM requires QEMU %d.0 or later in libvirt. Upgrade QEMU, or suspend BitLocker or similar and remove the TPM."
-                            .formatted(MIN_QEMU_FOR_TPM),
+                            .formatted(MIN_QEMU_VERSION_FOR_TPM),
                     true);
         }
         return daemon.group().substring("daemon: ".length());
     }
 
-    public Definition definition(String domain) {
-        return new Definition(
+    public DomainDefinition definition(String domain) {
+        return new DomainDefinition(
                 query("dumpxml", "--inactive", "--security-info", "--domain=" + domain));
     }
 
-    public String network(String name) {
+    public String networkXml(String name) {
         try {
             return query("net-dumpxml", "--network=" + name);
         } catch (HypervisorException e) {
@@ -89,7 +89,7 @@ public record Virsh(Adopted.Driver driver) {
 
     void define(String xml) {
         try {
-            run(CHANGE_LIMIT, xml, "define", "/dev/stdin");
+            run(CHANGE_TIMEOUT, xml, "define", "/dev/stdin");
         } catch (HypervisorException e) {
             throw String.valueOf(e.getMessage()).contains("is already defined with uuid")
                     ? new HypervisorException(
@@ -100,23 +100,23 @@ public record Virsh(Adopted.Driver driver) {
     }
 
     void createPaused(String domain, String xml, StartDirectory directory) throws IOException {
-        if (driver == Adopted.Driver.QEMU) {
-            directory.handTo(qemuUser());
+        if (driver == AdoptedDomain.Driver.QEMU) {
+            directory.changeOwner(qemuUid());
         }
-        var pidFile = Path.of("/run/libvirt", directory(), domain + ".pid");
+        var pidFile = Path.of("/run/libvirt", driverDirectory(), domain + ".pid");
         run(
                 command ->
                         StartProgress.await(
                                 () -> Tool.run(Duration.ofMillis(Long.MAX_VALUE), xml, command),
                                 () -> StartProgress.allocatedKiB(pidFile),
-                                CHANGE_LIMIT),
+                                CHANGE_TIMEOUT),
                 "create",
                 "--paused",
                 "/dev/stdin");
     }
 
-    private int qemuUser() {
-        return Tag.parse(query("capabilities")).all("host/secmodel").stream()
+    private int qemuUid() {
+        return XmlElement.parse(query("capabilities")).findAll("host/secmodel").stream()
                 .filter(model -> model.text("model").equals("dac"))
                 .mapToInt(model -> Integer.parseInt(model.text("baselabel").split(":", -1)[0]))
                 .findFirst()
@@ -124,10 +124,10 @@ public record Virsh(Adopted.Driver driver) {
     }
 
     /** Ends the domain if Belay started it. */
-    public void destroyOwn(String domain, String uuid) {
+    public void destroyIfStartedByBelay(String domain, String uuid) {
         try {
             if (isStartedByBelay(domain)) {
-                change("destroy", uuid);
+                execute("destroy", uuid);
             }
         } catch (HypervisorException e) {
             // It may have ended by itself meanwhile.
@@ -138,27 +138,27 @@ public record Virsh(Adopted.Driver driver) {
     }
 
     boolean isStartedByBelay(String domain) {
-        return status(domain).contains("<belay:start ");
+        return statusXml(domain).contains("<belay:start ");
     }
 
     /**
      * Reads libvirt's record of a running domain, which works while libvirt hangs. Empty if it is
      * shut off.
      */
-    public String status(String domain) {
-        return read(Path.of("/run/libvirt", directory(), domain + ".xml"));
+    public String statusXml(String domain) {
+        return readOrEmpty(Path.of("/run/libvirt", driverDirectory(), domain + ".xml"));
     }
 
     /**
      * Reads the stored definition, which unlike {@code dumpxml} stays the same when libvirt is
      * upgraded.
      */
-    String stored(String domain) {
-        return read(Path.of("/etc/libvirt", directory(), domain + ".xml"));
+    String storedXml(String domain) {
+        return readOrEmpty(Path.of("/etc/libvirt", driverDirectory(), domain + ".xml"));
     }
 
     /** Returns an empty text if the file is missing. */
-    static String read(Path file) {
+    static String readOrEmpty(Path file) {
         try {
             return Files.readString(file);
         } catch (NoSuchFileException _) {
@@ -168,19 +168,19 @@ public record Virsh(Adopted.Driver driver) {
         }
     }
 
-    public String query(String... words) {
-        return run(QUERY_LIMIT, "", words);
+    public String query(String... args) {
+        return run(QUERY_TIMEOUT, "", args);
     }
 
-    public void change(String... words) {
-        run(CHANGE_LIMIT, "", words);
+    public void execute(String... args) {
+        run(CHANGE_TIMEOUT, "", args);
     }
 
-    private String run(Duration limit, String input, String... words) {
-        return run(command -> Tool.run(limit, input, command), words);
+    private String run(Duration timeout, String input, String... args) {
+        return run(command -> Tool.run(timeout, input, command), args);
     }
 
-    private String run(Function<List<String>, Tool.Result> runner, String... words) {
+    private String run(Function<List<String>, Tool.Result> runner, String... args) {
         if (!isInstalled()) {
             throw new HypervisorException(
                     "libvirt is not installed on this server. Install libvirt-daemon-system and libvirt-clients.",
@@ -196,22 +196,22 @@ public record Virsh(Adopted.Driver driver) {
                                 "virsh",
                                 "-q",
                                 "-c",
-                                driver == Adopted.Driver.XEN ? "xen:///system" : "qemu:///system"));
-        command.addAll(List.of(words));
+                                driver == AdoptedDomain.Driver.XEN ? "xen:///system" : "qemu:///system"));
+        command.addAll(List.of(args));
         var result = runner.apply(command);
         if (result.status() < 0
-                || (!result.ok()
+                || (!result.isSuccess()
                         && result.output().contains("failed to connect to the hypervisor"))) {
             throw new HypervisorException(
                     "libvirt is not responding. Restart it: systemctl restart libvirtd (or virtqemud).",
                     true);
         }
-        if (!result.ok()) {
+        if (!result.isSuccess()) {
             throw new HypervisorException(
                     "virsh %s failed: %s."
                             .formatted(
-                                    words[0],
-                                    result.complaint()
+                                    args[0],
+                                    result.errorMessage()
                                             .replace("error: ", "")
                                             .replaceFirst(
                                                     "Failed to \\w+ domain from /dev/stdin; ", "")),

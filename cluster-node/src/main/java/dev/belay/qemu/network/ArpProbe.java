@@ -5,7 +5,7 @@ import java.io.IOException;
 /** An ARP request that has been sent. */
 public interface ArpProbe extends AutoCloseable {
     /** Whether a reply has arrived by now. Does not wait. */
-    boolean wasAnswered() throws IOException;
+    boolean hasReply() throws IOException;
 
     @Override
     void close();

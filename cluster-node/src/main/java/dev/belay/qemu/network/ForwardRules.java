@@ -17,10 +17,10 @@ import java.util.regex.Pattern;
 public final class ForwardRules {
     private static final Pattern TABLE = Pattern.compile("^table (ip|inet) (\\S+) \\{");
     private static final Pattern CHAIN = Pattern.compile("^\\s*chain (\\S+) \\{");
-    private static final Pattern NEXT = Pattern.compile("\\b(?:jump|goto) (\\S+)");
-    private static final Pattern CARD = Pattern.compile("\\b[io]ifname (?:!= )?\"([^\"]+)\"");
-    private static final Pattern ONLY_SOME = Pattern.compile("\\bct (state|status)\\b|\\bicmp");
-    private static final Pattern END =
+    private static final Pattern JUMP_TARGET = Pattern.compile("\\b(?:jump|goto) (\\S+)");
+    private static final Pattern INTERFACE_NAME = Pattern.compile("\\b[io]ifname (?:!= )?\"([^\"]+)\"");
+    private static final Pattern CONNTRACK_OR_ICMP = Pattern.compile("\\bct (state|status)\\b|\\bicmp");
+    private static final Pattern UNCONDITIONAL_DROP =
             Pattern.compile("^(counter packets \\d+ bytes \\d+ )?(drop|reject\\b.*)$");
 
     private final Set<String> bridges;
@@ -33,83 +33,83 @@ public final class ForwardRules {
     /**
      * The tables that let nothing pass between a VM and its clients.
      *
-     * @param rules as {@code nft list ruleset} prints them
+     * @param ruleset as {@code nft list ruleset} prints them
      * @param bridges those that lead to clients
      */
-    public static List<String> dropping(String rules, Set<String> bridges) {
-        var found = new ArrayList<String>();
+    public static List<String> findBlockingTables(String ruleset, Set<String> bridges) {
+        var blockingTables = new ArrayList<String>();
         var table = new ForwardRules(bridges);
-        var name = "";
+        var tableName = "";
         var chain = "";
-        for (var line : rules.lines().toList()) {
-            var begin = CHAIN.matcher(line);
+        for (var line : ruleset.lines().toList()) {
+            var chainMatcher = CHAIN.matcher(line);
             if (line.startsWith("table ")) {
-                var known = TABLE.matcher(line);
-                name = known.find() ? known.group(1) + " " + known.group(2) : "";
+                var tableMatcher = TABLE.matcher(line);
+                tableName = tableMatcher.find() ? tableMatcher.group(1) + " " + tableMatcher.group(2) : "";
                 table = new ForwardRules(bridges);
             } else if (line.startsWith("}")) {
-                if (!name.isEmpty() && table.drops()) {
-                    found.add(name);
+                if (!tableName.isEmpty() && table.blocksVmTraffic()) {
+                    blockingTables.add(tableName);
                 }
-            } else if (begin.find()) {
-                chain = begin.group(1);
+            } else if (chainMatcher.find()) {
+                chain = chainMatcher.group(1);
             } else {
                 table.chains.computeIfAbsent(chain, _ -> new ArrayList<>()).add(line.strip());
             }
         }
-        return found;
+        return blockingTables;
     }
 
-    private boolean drops() {
+    private boolean blocksVmTraffic() {
         return chains.entrySet().stream()
-                .filter(chain -> chain.getValue().stream().anyMatch(ForwardRules::isHook))
+                .filter(chain -> chain.getValue().stream().anyMatch(ForwardRules::isForwardHook))
                 .map(Map.Entry::getKey)
-                .anyMatch(this::drops);
+                .anyMatch(this::blocksVmTraffic);
     }
 
-    private static boolean isHook(String rule) {
+    private static boolean isForwardHook(String rule) {
         return rule.contains("hook forward");
     }
 
-    private boolean drops(String hook) {
-        var rules = reachable(hook);
-        return rules.stream().noneMatch(this::mayLetThrough)
+    private boolean blocksVmTraffic(String baseChain) {
+        var rules = reachableRules(baseChain);
+        return rules.stream().noneMatch(this::mayAcceptVmTraffic)
                 && rules.stream()
                         .anyMatch(rule ->
-                                END.matcher(rule).matches()
-                                        || (isHook(rule) && rule.contains("policy drop")));
+                                UNCONDITIONAL_DROP.matcher(rule).matches()
+                                        || (isForwardHook(rule) && rule.contains("policy drop")));
     }
 
-    private List<String> reachable(String hook) {
+    private List<String> reachableRules(String baseChain) {
         var rules = new ArrayList<String>();
-        var seen = new HashSet<String>();
-        var next = new ArrayList<>(List.of(hook));
-        while (!next.isEmpty()) {
-            var chain = next.removeLast();
-            if (seen.add(chain)) {
+        var visitedChains = new HashSet<String>();
+        var pendingChains = new ArrayList<>(List.of(baseChain));
+        while (!pendingChains.isEmpty()) {
+            var chain = pendingChains.removeLast();
+            if (visitedChains.add(chain)) {
                 for (var rule : chains.getOrDefault(chain, List.of())) {
                     rules.add(rule);
-                    NEXT.matcher(rule).results().forEach(found -> next.add(found.group(1)));
+                    JUMP_TARGET.matcher(rule).results().forEach(match -> pendingChains.add(match.group(1)));
                 }
             }
         }
         return rules;
     }
 
-    private boolean mayLetThrough(String rule) {
-        if (isHook(rule) || !rule.contains("accept") || ONLY_SOME.matcher(rule).find()) {
+    private boolean mayAcceptVmTraffic(String rule) {
+        if (isForwardHook(rule) || !rule.contains("accept") || CONNTRACK_OR_ICMP.matcher(rule).find()) {
             return false;
         }
-        var cards = CARD.matcher(rule).results().map(found -> found.group(1)).toList();
-        return cards.isEmpty() || cards.stream().anyMatch(this::isBridge);
+        var interfaceNames = INTERFACE_NAME.matcher(rule).results().map(match -> match.group(1)).toList();
+        return interfaceNames.isEmpty() || interfaceNames.stream().anyMatch(this::matchesBridge);
     }
 
     /**
-     * @param card as a rule has it, so it may end with a star that stands for anything
+     * @param interfacePattern as a rule has it, so it may end with a star that stands for anything
      */
-    private boolean isBridge(String card) {
-        return card.endsWith("*")
-                ? bridges.stream().anyMatch(b -> b.startsWith(card.substring(0, card.length() - 1)))
-                : bridges.contains(card);
+    private boolean matchesBridge(String interfacePattern) {
+        return interfacePattern.endsWith("*")
+                ? bridges.stream().anyMatch(bridge -> bridge.startsWith(interfacePattern.substring(0, interfacePattern.length() - 1)))
+                : bridges.contains(interfacePattern);
     }
 }

@@ -13,9 +13,9 @@ public enum Ipv6Rule {
     HOLD;
 
     /** No real source address has the multicast bit, so it marks the node's frames. */
-    private static final String MARKED = "@ll,48,8 & 1 == 1";
+    private static final String MATCH_RELEASED_FRAME = "@ll,48,8 & 1 == 1";
 
-    public static Ipv6Rule standalone(NicSpec nic) {
+    public static Ipv6Rule forStandaloneGuest(NicSpec nic) {
         return nic.ipv6() == Ipv6.HELD ? PASS : DROP;
     }
 
@@ -24,9 +24,9 @@ public enum Ipv6Rule {
         return this == DROP
                 ? List.of()
                 : List.of(
-                        MARKED
+                        MATCH_RELEASED_FRAME
                                 + " ether type ip6 iifname @open @ll,48,8 set @ll,48,8 & 0xfe accept",
-                        MARKED + " drop",
+                        MATCH_RELEASED_FRAME + " drop",
                         "ether type ip6 %siifname @open accept"
                                 .formatted(
                                         this == HOLD

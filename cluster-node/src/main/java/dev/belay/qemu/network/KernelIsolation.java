@@ -2,7 +2,7 @@ package dev.belay.qemu.network;
 
 import dev.belay.os.Tool;
 import dev.belay.replica.HypervisorException;
-import dev.belay.server.Isolation;
+import dev.belay.server.NetworkIsolation;
 import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
@@ -23,36 +23,36 @@ import java.util.stream.Collectors;
  * even if nobody lives who could end it. What guests say goes through bridges, and other machines,
  * an operator's for one, reach the server as ever.
  */
-public final class KernelIsolation implements Isolation {
-    private static final Duration LIMIT = Duration.ofSeconds(5);
-    private static final Duration ANY_TIME = Duration.ofSeconds(1);
+public final class KernelIsolation implements NetworkIsolation {
+    private static final Duration NFT_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration DRY_RUN_DURATION = Duration.ofSeconds(1);
     private static final String TABLE = "belay_drill";
 
     /** Added first, as what is not there cannot be deleted. */
-    private static final String REMOVAL =
+    private static final String DELETE_TABLE_COMMANDS =
             "add table inet %1$s\ndelete table inet %1$s\n".formatted(TABLE);
 
-    private final Supplier<List<String>> others;
+    private final Supplier<List<String>> peerHosts;
 
     /**
-     * @param others names or addresses of all other nodes, as they are now
+     * @param peerHosts names or addresses of all other nodes, as they are now
      */
-    public KernelIsolation(Supplier<List<String>> others) {
-        this.others = others;
+    public KernelIsolation(Supplier<List<String>> peerHosts) {
+        this.peerHosts = peerHosts;
     }
 
     @Override
-    public CompletionStage<Optional<String>> obstacle() {
+    public CompletionStage<Optional<String>> checkPrerequisites() {
         return CompletableFuture.supplyAsync(
                 () -> {
                     try {
                         // -c: the kernel tries it and takes it back.
-                        var tried = nft(rules(addresses(), ANY_TIME), "-c");
-                        return tried.ok()
+                        var result = runNft(rules(resolvePeers(), DRY_RUN_DURATION), "-c");
+                        return result.isSuccess()
                                 ? Optional.empty()
                                 : Optional.of(
                                         "The server cannot be isolated: nft reported '%s'"
-                                                .formatted(tried.complaint()));
+                                                .formatted(result.errorMessage()));
                     } catch (HypervisorException e) {
                         return Optional.of(String.valueOf(e.getMessage()));
                     }
@@ -61,52 +61,52 @@ public final class KernelIsolation implements Isolation {
     }
 
     @Override
-    public CompletionStage<Void> cutOff(Duration length) {
-        return change(() -> rules(addresses(), length));
+    public CompletionStage<Void> isolate(Duration duration) {
+        return applyAsync(() -> rules(resolvePeers(), duration));
     }
 
     @Override
-    public CompletionStage<Void> tidy() {
-        return change(() -> REMOVAL);
+    public CompletionStage<Void> cleanUp() {
+        return applyAsync(() -> DELETE_TABLE_COMMANDS);
     }
 
-    private static CompletionStage<Void> change(Supplier<String> commands) {
+    private static CompletionStage<Void> applyAsync(Supplier<String> commands) {
         return CompletableFuture.runAsync(
                 () -> {
-                    var done = nft(commands.get());
-                    if (!done.ok()) {
-                        throw new HypervisorException("nft failed: " + done.complaint(), true);
+                    var result = runNft(commands.get());
+                    if (!result.isSuccess()) {
+                        throw new HypervisorException("nft failed: " + result.errorMessage(), true);
                     }
                 },
                 Thread::startVirtualThread);
     }
 
-    private List<InetAddress> addresses() {
-        var found = new ArrayList<InetAddress>();
-        for (var other : others.get()) {
+    private List<InetAddress> resolvePeers() {
+        var addresses = new ArrayList<InetAddress>();
+        for (var host : peerHosts.get()) {
             try {
-                for (var address : InetAddress.getAllByName(other)) {
+                for (var address : InetAddress.getAllByName(host)) {
                     if (NetworkInterface.getByInetAddress(address) != null) {
                         throw new HypervisorException(
                                 "The server cannot be isolated: it shares the address %s with another node"
-                                        .formatted(other),
+                                        .formatted(host),
                                 false);
                     }
-                    found.add(address);
+                    addresses.add(address);
                 }
             } catch (UnknownHostException | SocketException e) {
                 throw new HypervisorException(
                         "The server cannot be isolated: it cannot resolve %s (%s)"
-                                .formatted(other, e.getMessage()),
+                                .formatted(host, e.getMessage()),
                         true);
             }
         }
-        return found;
+        return addresses;
     }
 
     /** One transaction: there is no moment in which only one direction is cut. */
-    static String rules(List<InetAddress> others, Duration length) {
-        return REMOVAL
+    static String rules(List<InetAddress> peerAddresses, Duration duration) {
+        return DELETE_TABLE_COMMANDS
                 + """
                 table inet %1$s {
                   set others4 { type ipv4_addr; flags timeout; %2$s }
@@ -125,25 +125,25 @@ public final class KernelIsolation implements Isolation {
                 """
                         .formatted(
                                 TABLE,
-                                elements(others, true, length),
-                                elements(others, false, length));
+                                elements(peerAddresses, true, duration),
+                                elements(peerAddresses, false, duration));
     }
 
-    private static String elements(List<InetAddress> others, boolean old, Duration length) {
+    private static String elements(List<InetAddress> peerAddresses, boolean ipv4, Duration duration) {
         var elements =
-                others.stream()
-                        .filter(address -> address instanceof Inet4Address == old)
+                peerAddresses.stream()
+                        .filter(address -> address instanceof Inet4Address == ipv4)
                         .map(InetAddress::getHostAddress)
                         .distinct()
-                        .map(address -> "%s timeout %ds".formatted(address, length.toSeconds()))
+                        .map(address -> "%s timeout %ds".formatted(address, duration.toSeconds()))
                         .collect(Collectors.joining(", "));
         return elements.isEmpty() ? "" : "elements = { %s };".formatted(elements);
     }
 
-    private static Tool.Result nft(String commands, String... options) {
+    private static Tool.Result runNft(String commands, String... options) {
         var command = new ArrayList<>(List.of("nft"));
         command.addAll(List.of(options));
         command.addAll(List.of("-f", "-"));
-        return Tool.run(LIMIT, commands, command);
+        return Tool.run(NFT_TIMEOUT, commands, command);
     }
 }

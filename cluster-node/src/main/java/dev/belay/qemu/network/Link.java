@@ -3,10 +3,10 @@ package dev.belay.qemu.network;
 /**
  * A network device of this server.
  *
- * @param master index of the bridge or bond that it is in; 0: none
- * @param below index of the device on which it stands, as a VLAN does; 0: none
+ * @param masterIndex index of the bridge or bond that it is in; 0: none
+ * @param parentIndex index of the device on which it stands, as a VLAN does; 0: none
  * @param address its MAC, as {@code 02:00:00:00:00:01}; empty: it has none
- * @param carrier it is switched on, and the cable leads somewhere
+ * @param hasCarrier it is switched on, and the cable leads somewhere
  * @param kind in the kernel's words: {@code bridge}, {@code tun}, {@code veth}; empty for a card
  * @param alias what somebody wrote on it
  * @param spanningTree of a bridge: it speaks the spanning tree protocol
@@ -15,10 +15,10 @@ package dev.belay.qemu.network;
 public record Link(
         int index,
         String name,
-        int master,
-        int below,
+        int masterIndex,
+        int parentIndex,
         String address,
-        boolean carrier,
+        boolean hasCarrier,
         int mtu,
         String kind,
         String alias,

@@ -17,146 +17,146 @@ import org.jspecify.annotations.Nullable;
  * told at once, and nobody has to start {@code ip} to look. Not thread-safe.
  */
 public final class LinkTable {
-    private static final int DUMP = 0x300;
-    private static final short DONE = 3;
-    private static final short NEW_LINK = 16;
-    private static final short DELETE_LINK = 17;
-    private static final short GET_LINK = 18;
+    private static final int NLM_F_DUMP = 0x300;
+    private static final short NLMSG_DONE = 3;
+    private static final short RTM_NEWLINK = 16;
+    private static final short RTM_DELLINK = 17;
+    private static final short RTM_GETLINK = 18;
 
     /** Family, type, index, flags and a mask. */
-    private static final int LINK = 16;
+    private static final int LINK_HEADER_BYTES = 16;
 
-    private static final int LOWER_UP = 0x10000;
-    private static final int ADDRESS = 1;
-    private static final int NAME = 3;
-    private static final int MTU = 4;
-    private static final int BELOW = 5;
-    private static final int MASTER = 10;
-    private static final int INFO = 18;
-    private static final int ALIAS = 20;
+    private static final int IFF_LOWER_UP = 0x10000;
+    private static final int IFLA_ADDRESS = 1;
+    private static final int IFLA_IFNAME = 3;
+    private static final int IFLA_MTU = 4;
+    private static final int IFLA_LINK = 5;
+    private static final int IFLA_MASTER = 10;
+    private static final int IFLA_LINKINFO = 18;
+    private static final int IFLA_IFALIAS = 20;
 
     /** What is below is in another network namespace, so its index means nothing here. */
-    private static final int ELSEWHERE = 37;
+    private static final int IFLA_LINK_NETNSID = 37;
 
-    private static final int INFO_KIND = 1;
-    private static final int INFO_DATA = 2;
-    private static final int BRIDGE_SPANNING_TREE = 5;
-    private static final int BRIDGE_VLAN_FILTERING = 7;
-    private static final int NESTED = 0x8000;
+    private static final int IFLA_INFO_KIND = 1;
+    private static final int IFLA_INFO_DATA = 2;
+    private static final int IFLA_BR_STP_STATE = 5;
+    private static final int IFLA_BR_VLAN_FILTERING = 7;
+    private static final int NLA_F_NESTED = 0x8000;
 
     private final Map<Integer, Link> links = new HashMap<>();
 
     /**
      * The devices as they are now, in the calling thread's network namespace.
      *
-     * @param patience how long the kernel may take for each answer
+     * @param timeout how long the kernel may take for each answer
      */
-    public static List<Link> read(Duration patience) throws IOException {
-        try (var kernel = Netlink.open(Netlink.Subsystem.ROUTE, patience)) {
-            kernel.send(question());
+    public static List<Link> read(Duration timeout) throws IOException {
+        try (var netlink = Netlink.open(Netlink.Subsystem.ROUTE, timeout)) {
+            netlink.send(dumpRequest());
             var table = new LinkTable();
-            while (!table.hear(kernel.receive())) {
+            while (!table.applyMessages(netlink.receive())) {
                 // The list comes in several parts.
             }
-            return table.all();
+            return table.links();
         }
     }
 
     /** Asks for all devices. */
-    static ByteBuffer question() {
-        return ByteBuffer.allocate(Netlink.HEADER + LINK)
+    static ByteBuffer dumpRequest() {
+        return ByteBuffer.allocate(Netlink.HEADER_BYTES + LINK_HEADER_BYTES)
                 .order(ByteOrder.nativeOrder())
-                .putInt(Netlink.HEADER + LINK)
-                .putShort(GET_LINK)
-                .putShort((short) (Netlink.REQUEST | DUMP))
+                .putInt(Netlink.HEADER_BYTES + LINK_HEADER_BYTES)
+                .putShort(RTM_GETLINK)
+                .putShort((short) (Netlink.NLM_F_REQUEST | NLM_F_DUMP))
                 .putInt(1)
                 .putInt(0)
-                .put(new byte[LINK])
+                .put(new byte[LINK_HEADER_BYTES])
                 .flip();
     }
 
-    List<Link> all() {
+    List<Link> links() {
         return links.values().stream().sorted(Comparator.comparingInt(Link::index)).toList();
     }
 
     /** Takes in what the kernel says; returns whether that was the end of a list. */
-    boolean hear(ByteBuffer answer) throws IOException {
+    boolean applyMessages(ByteBuffer messages) throws IOException {
         boolean done = false;
-        while (answer.remaining() >= Netlink.HEADER) {
-            var start = answer.position();
-            var length = answer.getInt(start);
-            if (length < Netlink.HEADER || length > answer.remaining()) {
+        while (messages.remaining() >= Netlink.HEADER_BYTES) {
+            var start = messages.position();
+            var length = messages.getInt(start);
+            if (length < Netlink.HEADER_BYTES || length > messages.remaining()) {
                 throw new IOException("invalid netlink message length: " + length + " bytes");
             }
-            var type = answer.getShort(start + 4);
-            done |= type == DONE;
-            if (type == NEW_LINK || type == DELETE_LINK) {
-                hear(type, part(answer, start + Netlink.HEADER, start + length));
+            var type = messages.getShort(start + 4);
+            done |= type == NLMSG_DONE;
+            if (type == RTM_NEWLINK || type == RTM_DELLINK) {
+                applyLinkMessage(type, slice(messages, start + Netlink.HEADER_BYTES, start + length));
             }
-            answer.position(Math.min(answer.limit(), start + Netlink.aligned(length)));
+            messages.position(Math.min(messages.limit(), start + Netlink.align(length)));
         }
         return done;
     }
 
     /** Other families tell of a device as a port of a bridge, say; that is no list of its own. */
-    private void hear(short type, ByteBuffer message) {
+    private void applyLinkMessage(short type, ByteBuffer message) {
         if (message.get(0) != 0) {
             return;
         }
         var index = message.getInt(4);
-        if (type == DELETE_LINK) {
+        if (type == RTM_DELLINK) {
             links.remove(index);
         } else {
-            boolean carrier = (message.getInt(8) & LOWER_UP) != 0;
+            boolean hasCarrier = (message.getInt(8) & IFF_LOWER_UP) != 0;
             links.put(
-                    index, link(index, carrier, attributes(part(message, LINK, message.limit()))));
+                    index, parseLink(index, hasCarrier, parseAttributes(slice(message, LINK_HEADER_BYTES, message.limit()))));
         }
     }
 
-    private static Link link(int index, boolean carrier, Map<Integer, ByteBuffer> attributes) {
-        var info = nested(attributes, INFO);
-        var kind = text(info, INFO_KIND);
-        var bridge =
-                kind.equals("bridge") ? nested(info, INFO_DATA) : Map.<Integer, ByteBuffer>of();
+    private static Link parseLink(int index, boolean hasCarrier, Map<Integer, ByteBuffer> attributes) {
+        var info = nestedAttributes(attributes, IFLA_LINKINFO);
+        var kind = stringAttribute(info, IFLA_INFO_KIND);
+        var bridgeAttributes =
+                kind.equals("bridge") ? nestedAttributes(info, IFLA_INFO_DATA) : Map.<Integer, ByteBuffer>of();
         return new Link(
                 index,
-                text(attributes, NAME),
-                number(attributes, MASTER),
-                attributes.containsKey(ELSEWHERE) ? 0 : number(attributes, BELOW),
-                mac(attributes.get(ADDRESS)),
-                carrier,
-                number(attributes, MTU),
+                stringAttribute(attributes, IFLA_IFNAME),
+                intAttribute(attributes, IFLA_MASTER),
+                attributes.containsKey(IFLA_LINK_NETNSID) ? 0 : intAttribute(attributes, IFLA_LINK),
+                formatMac(attributes.get(IFLA_ADDRESS)),
+                hasCarrier,
+                intAttribute(attributes, IFLA_MTU),
                 kind,
-                text(attributes, ALIAS),
-                number(bridge, BRIDGE_SPANNING_TREE) != 0,
-                number(bridge, BRIDGE_VLAN_FILTERING) != 0);
+                stringAttribute(attributes, IFLA_IFALIAS),
+                intAttribute(bridgeAttributes, IFLA_BR_STP_STATE) != 0,
+                intAttribute(bridgeAttributes, IFLA_BR_VLAN_FILTERING) != 0);
     }
 
-    private static Map<Integer, ByteBuffer> nested(Map<Integer, ByteBuffer> attributes, int type) {
+    private static Map<Integer, ByteBuffer> nestedAttributes(Map<Integer, ByteBuffer> attributes, int type) {
         var nested = attributes.get(type);
-        return nested == null ? Map.of() : attributes(nested);
+        return nested == null ? Map.of() : parseAttributes(nested);
     }
 
-    private static Map<Integer, ByteBuffer> attributes(ByteBuffer list) {
+    private static Map<Integer, ByteBuffer> parseAttributes(ByteBuffer buffer) {
         var attributes = new HashMap<Integer, ByteBuffer>();
-        for (int at = 0; at + 4 <= list.limit(); ) {
-            int length = Short.toUnsignedInt(list.getShort(at));
-            if (length < 4 || at + length > list.limit()) {
+        for (int offset = 0; offset + 4 <= buffer.limit(); ) {
+            int length = Short.toUnsignedInt(buffer.getShort(offset));
+            if (length < 4 || offset + length > buffer.limit()) {
                 break;
             }
             attributes.put(
-                    Short.toUnsignedInt(list.getShort(at + 2)) & ~NESTED,
-                    part(list, at + 4, at + length));
-            at += Netlink.aligned(length);
+                    Short.toUnsignedInt(buffer.getShort(offset + 2)) & ~NLA_F_NESTED,
+                    slice(buffer, offset + 4, offset + length));
+            offset += Netlink.align(length);
         }
         return attributes;
     }
 
-    private static ByteBuffer part(ByteBuffer of, int from, int to) {
-        return of.slice(from, to - from).order(ByteOrder.nativeOrder());
+    private static ByteBuffer slice(ByteBuffer buffer, int from, int to) {
+        return buffer.slice(from, to - from).order(ByteOrder.nativeOrder());
     }
 
-    private static String mac(@Nullable ByteBuffer address) {
+    private static String formatMac(@Nullable ByteBuffer address) {
         if (address == null || address.limit() != 6) {
             return "";
         }
@@ -166,7 +166,7 @@ public final class LinkTable {
     }
 
     /** Of one, two or four bytes; 0 where it is not told. */
-    private static int number(Map<Integer, ByteBuffer> attributes, int type) {
+    private static int intAttribute(Map<Integer, ByteBuffer> attributes, int type) {
         var value = attributes.get(type);
         if (value == null) {
             return 0;
@@ -180,7 +180,7 @@ public final class LinkTable {
     }
 
     /** Ends with a zero. */
-    private static String text(Map<Integer, ByteBuffer> attributes, int type) {
+    private static String stringAttribute(Map<Integer, ByteBuffer> attributes, int type) {
         var value = attributes.get(type);
         return value == null || value.limit() == 0
                 ? ""

@@ -11,14 +11,14 @@ import java.time.Duration;
  */
 final class Netlink implements AutoCloseable {
     private static final int AF_NETLINK = 16;
-    private static final int ANSWER = 64 * 1024;
+    private static final int MAX_REPLY_BYTES = 64 * 1024;
 
     /** Of a message: its length, type, flags, number and sender. */
-    static final int HEADER = 16;
+    static final int HEADER_BYTES = 16;
 
-    static final int REQUEST = 0x1;
-    static final int ACKNOWLEDGE = 0x4;
-    private static final short ERROR = 2;
+    static final int NLM_F_REQUEST = 0x1;
+    static final int NLM_F_ACK = 0x4;
+    private static final short NLMSG_ERROR = 2;
 
     enum Subsystem {
         /** Network devices. */
@@ -39,11 +39,11 @@ final class Netlink implements AutoCloseable {
     }
 
     /**
-     * @param patience how long an answer is waited for
+     * @param receiveTimeout how long an answer is waited for
      */
-    static Netlink open(Subsystem subsystem, Duration patience) throws IOException {
+    static Netlink open(Subsystem subsystem, Duration receiveTimeout) throws IOException {
         var socket = KernelSocket.open(AF_NETLINK, subsystem.protocol);
-        socket.waitFor(patience);
+        socket.setReceiveTimeout(receiveTimeout);
         return new Netlink(socket);
     }
 
@@ -55,41 +55,41 @@ final class Netlink implements AutoCloseable {
      * Also hears what the subsystem tells everybody of that group; to be followed by a question, as
      * only that gives the socket an address.
      */
-    void join(int group) throws IOException {
-        socket.join(group);
+    void joinGroup(int group) throws IOException {
+        socket.joinNetlinkGroup(group);
     }
 
     /** Waits for an answer, which may hold several messages. */
     ByteBuffer receive() throws IOException {
-        return socket.receive(ANSWER);
+        return socket.receive(MAX_REPLY_BYTES);
     }
 
     /** The first error of the messages with these numbers, or 0 when the last of them is done. */
-    int outcome(int first, int last) throws IOException {
+    int awaitAck(int firstSequence, int lastSequence) throws IOException {
         while (true) {
             // It may hold several messages.
-            var answer = socket.receive(ANSWER);
-            while (answer.remaining() >= HEADER + Integer.BYTES) {
-                var start = answer.position();
-                var length = answer.getInt(start);
-                var type = answer.getShort(start + 4);
-                var number = answer.getInt(start + 8);
-                if (length < HEADER) {
+            var reply = socket.receive(MAX_REPLY_BYTES);
+            while (reply.remaining() >= HEADER_BYTES + Integer.BYTES) {
+                var start = reply.position();
+                var length = reply.getInt(start);
+                var type = reply.getShort(start + 4);
+                var sequence = reply.getInt(start + 8);
+                if (length < HEADER_BYTES) {
                     throw new IOException("invalid netlink message length: " + length + " bytes");
                 }
                 // What is older answers a change that was given up.
-                if (type == ERROR && number - first >= 0 && number - last <= 0) {
-                    var error = -answer.getInt(start + HEADER);
-                    if (error != 0 || number == last) {
+                if (type == NLMSG_ERROR && sequence - firstSequence >= 0 && sequence - lastSequence <= 0) {
+                    var error = -reply.getInt(start + HEADER_BYTES);
+                    if (error != 0 || sequence == lastSequence) {
                         return error;
                     }
                 }
-                answer.position(Math.min(answer.limit(), start + aligned(length)));
+                reply.position(Math.min(reply.limit(), start + align(length)));
             }
         }
     }
 
-    static int aligned(int length) {
+    static int align(int length) {
         return length + 3 & ~3;
     }
 

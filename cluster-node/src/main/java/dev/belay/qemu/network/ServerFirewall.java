@@ -17,25 +17,25 @@ import java.util.Set;
  */
 public final class ServerFirewall {
     /** To print thousands of rules takes a while; the look may cost a hundredth of a processor. */
-    private static final int REST = 100;
+    private static final int REFRESH_INTERVAL_FACTOR = 100;
 
-    private static final Duration LIMIT = Duration.ofSeconds(5);
-    private static final Path SHOWN = Path.of("/proc/sys/net/bridge/bridge-nf-call-iptables");
-    private static final ServerFirewall OWN = new ServerFirewall();
+    private static final Duration NFT_TIMEOUT = Duration.ofSeconds(5);
+    private static final Path BRIDGE_NETFILTER_SYSCTL = Path.of("/proc/sys/net/bridge/bridge-nf-call-iptables");
+    private static final ServerFirewall INSTANCE = new ServerFirewall();
 
     private String rules = "";
 
     /** What these rules drop, by the bridges of a VM: each VM asks every second. */
-    private final Map<Set<String>, List<String>> judged = new HashMap<>();
+    private final Map<Set<String>, List<String>> blockingTablesByBridges = new HashMap<>();
 
-    private long nextLook = System.nanoTime();
+    private long nextRefreshNanos = System.nanoTime();
 
     private ServerFirewall() {}
 
     /** Blocks shortly. */
-    static Optional<String> trouble(Set<String> bridges) {
-        return isShown()
-                ? OWN.dropping(bridges).stream()
+    static Optional<String> findProblem(Set<String> bridges) {
+        return filtersBridgedTraffic()
+                ? INSTANCE.blockingTables(bridges).stream()
                         .findFirst()
                         .map(table ->
                                 "its server's firewall drops traffic between the VM and its clients (table %s). For the fix, run belay doctor on that server"
@@ -44,28 +44,28 @@ public final class ServerFirewall {
     }
 
     /** Whether rules for IPv4 see what bridges forward. */
-    public static boolean isShown() {
+    public static boolean filtersBridgedTraffic() {
         try {
-            return Files.readString(SHOWN).strip().equals("1");
+            return Files.readString(BRIDGE_NETFILTER_SYSCTL).strip().equals("1");
         } catch (IOException _) {
             return false;
         }
     }
 
     /** Blocks. */
-    public static Tool.Result look() {
-        return Tool.run(LIMIT, List.of("nft", "list", "ruleset"));
+    public static Tool.Result listRuleset() {
+        return Tool.run(NFT_TIMEOUT, List.of("nft", "list", "ruleset"));
     }
 
     /** By the rules that were last seen; nothing where they cannot be seen. */
-    private synchronized List<String> dropping(Set<String> bridges) {
-        long began = System.nanoTime();
-        if (began - nextLook >= 0) {
-            var seen = look();
-            rules = seen.ok() ? seen.output() : "";
-            judged.clear();
-            nextLook = began + REST * (System.nanoTime() - began);
+    private synchronized List<String> blockingTables(Set<String> bridges) {
+        long startNanos = System.nanoTime();
+        if (startNanos - nextRefreshNanos >= 0) {
+            var result = listRuleset();
+            rules = result.isSuccess() ? result.output() : "";
+            blockingTablesByBridges.clear();
+            nextRefreshNanos = startNanos + REFRESH_INTERVAL_FACTOR * (System.nanoTime() - startNanos);
         }
-        return judged.computeIfAbsent(bridges, known -> ForwardRules.dropping(rules, known));
+        return blockingTablesByBridges.computeIfAbsent(bridges, key -> ForwardRules.findBlockingTables(rules, key));
     }
 }

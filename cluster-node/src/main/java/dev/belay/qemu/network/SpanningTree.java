@@ -16,22 +16,22 @@ public final class SpanningTree {
     private SpanningTree() {}
 
     /** For how long a VM is not heard whose tap joins this bridge; zero where that is not known. */
-    public static Duration deafness(String bridge) {
-        return deafness(Path.of("/sys/class/net", bridge, "bridge"));
+    public static Duration timeUntilForwarding(String bridge) {
+        return timeUntilForwarding(Path.of("/sys/class/net", bridge, "bridge"));
     }
 
-    static Duration deafness(Path bridge) {
+    static Duration timeUntilForwarding(Path bridge) {
         try {
-            return number(bridge.resolve("stp_state")) == 0
+            return readLong(bridge.resolve("stp_state")) == 0
                     ? Duration.ZERO
                     : Duration.ofSeconds(
-                            2 * number(bridge.resolve("forward_delay")) / TICKS_PER_SECOND);
+                            2 * readLong(bridge.resolve("forward_delay")) / TICKS_PER_SECOND);
         } catch (IOException | NumberFormatException _) {
             return Duration.ZERO;
         }
     }
 
-    private static long number(Path file) throws IOException {
+    private static long readLong(Path file) throws IOException {
         return Long.parseLong(Files.readString(file).strip());
     }
 }

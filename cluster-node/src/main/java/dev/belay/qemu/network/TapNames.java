@@ -13,7 +13,7 @@ import java.util.stream.IntStream;
  * Names of taps and of the nft table. The kernel allows 15 characters, so they are hashes; the
  * first part is the node's own, because several nodes may share one kernel in a test.
  */
-public record TapNames(String node) {
+public record TapNames(String nodeHash) {
     private static final String PREFIX = "bly";
 
     public static TapNames of(QemuSettings settings) {
@@ -25,16 +25,16 @@ public record TapNames(String node) {
     }
 
     /** Whether a network device is Belay's own, of whatever node. */
-    public static boolean isBelays(String device) {
+    public static boolean isOwnedByBelay(String device) {
         return device.startsWith(PREFIX);
     }
 
     public String prefix() {
-        return PREFIX + node;
+        return PREFIX + nodeHash;
     }
 
     public String table() {
-        return "belay_" + node;
+        return "belay_" + nodeHash;
     }
 
     /** The same in every epoch: an older replica's tap is gone before a newer one starts. */
@@ -54,18 +54,18 @@ public record TapNames(String node) {
     }
 
     /** The bridge of Belay's own in which a bridge's guests are during a detour. */
-    public String detour(String bridge) {
+    public String failoverBridge(String bridge) {
         return prefix() + "d" + hash(bridge, 6);
     }
 
     /** This server's end of the tunnel through which they go. */
-    public String tunnel(String bridge) {
+    public String borrowerTunnel(String bridge) {
         return prefix() + "t" + hash(bridge, 6);
     }
 
     /** The end of a tunnel through which guests of another server use this one's bridge. */
-    public String lent(String bridge, ServerName client) {
-        return prefix() + "l" + hash(bridge + " " + client, 6);
+    public String lenderTunnel(String bridge, ServerName borrower) {
+        return prefix() + "l" + hash(bridge + " " + borrower, 6);
     }
 
     private static String hash(String text, int length) {

@@ -24,39 +24,39 @@ import java.util.Optional;
  * briefly.
  */
 public final class VlanPort {
-    private static final Duration LIMIT = Duration.ofSeconds(5);
-    private static final Path INTERFACES = Path.of("/sys/class/net");
+    private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);
+    private static final Path INTERFACES_DIR = Path.of("/sys/class/net");
     private static final Path VLAN_DEVICES = Path.of("/proc/net/vlan/config");
 
     /** Without a default VLAN, the bridge passes no frame to the server itself. */
-    private static final String BRIDGE =
+    private static final String BRIDGE_OPTIONS =
             "type bridge vlan_filtering 1 vlan_default_pvid 0 mcast_snooping 0";
 
-    private static final String PROBE = "blyvlanprobe";
+    private static final String PROBE_BRIDGE = "blyvlanprobe";
     private static boolean isSupported;
 
     private VlanPort() {}
 
     /** Returns the device that joins the NIC's bridge: the outer end, or the tap itself. */
     static String portOf(String tap, NicSpec nic) {
-        return nic.vlan().isPresent() ? outer(tap) : tap;
+        return nic.vlan().isPresent() ? outerEnd(tap) : tap;
     }
 
     /** The devices that must be deleted with a tap. The inner end goes with the outer one. */
     static List<String> devicesOf(String tap) {
-        return tap.matches(".+\\.\\d") ? List.of(outer(tap), bridge(tap)) : List.of();
+        return tap.matches(".+\\.\\d") ? List.of(outerEnd(tap), privateBridge(tap)) : List.of();
     }
 
-    private static String outer(String tap) {
-        int last = tap.length() - 1;
-        return tap.substring(0, last) + (char) ('a' + tap.charAt(last) - '0');
+    private static String outerEnd(String tap) {
+        int lastIndex = tap.length() - 1;
+        return tap.substring(0, lastIndex) + (char) ('a' + tap.charAt(lastIndex) - '0');
     }
 
-    private static String inner(String tap) {
+    private static String innerEnd(String tap) {
         return tap.replace('.', 'i');
     }
 
-    static String bridge(String tap) {
+    static String privateBridge(String tap) {
         return tap.replace('.', 'b');
     }
 
@@ -81,17 +81,17 @@ public final class VlanPort {
                 """
                         .formatted(
                                 tap,
-                                bridge(tap),
-                                inner(tap),
-                                outer(tap),
+                                privateBridge(tap),
+                                innerEnd(tap),
+                                outerEnd(tap),
                                 mtu(nic),
-                                BRIDGE,
-                                HexFormat.ofDelimiter(":").formatHex(Taps.address(outer(tap)))));
+                                BRIDGE_OPTIONS,
+                                HexFormat.ofDelimiter(":").formatHex(Taps.macAddress(outerEnd(tap)))));
         run(
                 "bridge",
                 nic,
                 "vlan add dev %1$s vid %3$d pvid untagged\nvlan add dev %2$s vid %3$d\n"
-                        .formatted(tap, inner(tap), nic.vlan().get()));
+                        .formatted(tap, innerEnd(tap), nic.vlan().get()));
     }
 
     private static int mtu(NicSpec nic) {
@@ -106,21 +106,21 @@ public final class VlanPort {
     /** Call after joining: a VLAN-aware bridge drops the tags that a port does not list. */
     static void allowOnBridge(String tap, NicSpec nic) {
         if (nic.vlan().isPresent() && isVlanAware(nic.bridge())) {
-            run("bridge", nic, "vlan add dev %s vid %d\n".formatted(outer(tap), nic.vlan().get()));
+            run("bridge", nic, "vlan add dev %s vid %d\n".formatted(outerEnd(tap), nic.vlan().get()));
         }
     }
 
     static boolean isIntact(String tap) {
-        return Taps.exists(outer(tap))
-                && Files.exists(INTERFACES.resolve(bridge(tap)).resolve("brif").resolve(tap));
+        return Taps.exists(outerEnd(tap))
+                && Files.exists(INTERFACES_DIR.resolve(privateBridge(tap)).resolve("brif").resolve(tap));
     }
 
     private static boolean isVlanAware(String bridge) {
-        return lines(INTERFACES.resolve(bridge).resolve("bridge/vlan_filtering")).contains("1");
+        return readLines(INTERFACES_DIR.resolve(bridge).resolve("bridge/vlan_filtering")).contains("1");
     }
 
     /** Returns why the NIC's VLAN would not work on this server. */
-    public static Optional<String> problem(NicSpec nic) {
+    public static Optional<String> findProblem(NicSpec nic) {
         if (nic.vlan().isEmpty()) {
             return Optional.empty();
         }
@@ -128,8 +128,8 @@ public final class VlanPort {
             return Optional.of(
                     "This server's kernel has no VLAN filtering for bridges (CONFIG_BRIDGE_VLAN_FILTERING). Use a distribution kernel, or remove vlan from the VM's NICs.");
         }
-        var ports = INTERFACES.resolve(nic.bridge()).resolve("brif");
-        return lines(VLAN_DEVICES).stream()
+        var ports = INTERFACES_DIR.resolve(nic.bridge()).resolve("brif");
+        return readLines(VLAN_DEVICES).stream()
                 .map(line -> List.of(line.split(" *\\| *", -1)))
                 .filter(row -> row.size() == 3 && row.get(1).equals(nic.vlan().get().toString()))
                 .filter(row -> Files.exists(ports.resolve(row.get(2).strip())))
@@ -141,15 +141,15 @@ public final class VlanPort {
 
     private static synchronized boolean isSupported() {
         if (!isSupported) {
-            Taps.delete(List.of(PROBE));
+            Taps.delete(List.of(PROBE_BRIDGE));
             isSupported =
-                    batch("ip", "link add name %1$s %2$s\nlink del %1$s\n".formatted(PROBE, BRIDGE))
-                            .ok();
+                    runBatch("ip", "link add name %1$s %2$s\nlink del %1$s\n".formatted(PROBE_BRIDGE, BRIDGE_OPTIONS))
+                            .isSuccess();
         }
         return isSupported;
     }
 
-    private static List<String> lines(Path file) {
+    private static List<String> readLines(Path file) {
         try {
             return Files.readAllLines(file);
         } catch (IOException _) {
@@ -159,16 +159,16 @@ public final class VlanPort {
     }
 
     private static void run(String program, NicSpec nic, String commands) {
-        var result = batch(program, commands);
-        if (!result.ok()) {
+        var result = runBatch(program, commands);
+        if (!result.isSuccess()) {
             throw new HypervisorException(
                     "Could not set up VLAN %d on bridge %s: %s"
-                            .formatted(nic.vlan().orElseThrow(), nic.bridge(), result.complaint()),
+                            .formatted(nic.vlan().orElseThrow(), nic.bridge(), result.errorMessage()),
                     true);
         }
     }
 
-    private static Tool.Result batch(String program, String commands) {
-        return Tool.run(LIMIT, commands, List.of(program, "-batch", "-"));
+    private static Tool.Result runBatch(String program, String commands) {
+        return Tool.run(COMMAND_TIMEOUT, commands, List.of(program, "-batch", "-"));
     }
 }

@@ -14,42 +14,42 @@ import java.util.ArrayList;
 
 /** The second of a pair, which waits for its primary. Blocks. */
 public final class ColoSecondary {
-    private static final int PORT_ATTEMPTS = 5;
+    private static final int MAX_PORT_ATTEMPTS = 5;
 
     private final QemuSettings settings;
     private final Replica replica;
-    private final int nics;
-    private final int disks;
+    private final int nicCount;
+    private final int diskCount;
 
     public ColoSecondary(QemuSettings settings, Replica replica) {
         this.settings = settings;
         this.replica = replica;
-        this.nics = replica.manifest().spec().nics().size();
-        this.disks = replica.manifest().spec().disks().size();
+        this.nicCount = replica.manifest().spec().nics().size();
+        this.diskCount = replica.manifest().spec().disks().size();
     }
 
     public PairAddress listen(PairQmp qmp) {
         var host = settings.nbdAddress();
-        qmp.capabilities(true, "x-colo", "return-path");
+        qmp.setMigrationCapabilities(true, "x-colo", "return-path");
         qmp.run(
                 "migrate-incoming",
                 QmpClient.arguments().put("uri", PairCommand.migrationUri(host, 0)));
-        var migration = qmp.run("query-migrate").path("socket-address").path(0).path("port");
-        var door = openDoor(qmp, host);
+        var migrationPort = qmp.run("query-migrate").path("socket-address").path(0).path("port");
+        var nbdPort = startNbdServer(qmp, host);
         var chardevs = qmp.chardevs();
         var ports = new ArrayList<PairAddress.NicPorts>();
-        for (var nic = 0; nic < nics; nic++) {
+        for (var nic = 0; nic < nicCount; nic++) {
             var ids = PairCommand.secondaryChardevs(nic);
             ports.add(
                     new PairAddress.NicPorts(
-                            port(chardevs.getOrDefault(ids.get(0), "")),
-                            port(chardevs.getOrDefault(ids.get(1), ""))));
+                            parsePort(chardevs.getOrDefault(ids.get(0), "")),
+                            parsePort(chardevs.getOrDefault(ids.get(1), ""))));
         }
-        return new PairAddress(host, Integer.parseInt(migration.asText()), door, ports);
+        return new PairAddress(host, Integer.parseInt(migrationPort.asText()), nbdPort, ports);
     }
 
     /** From {@code disconnected:tcp:127.0.0.1:4711,server=on}. */
-    static int port(String chardev) {
+    static int parsePort(String chardev) {
         var address = chardev.split(",", 2)[0];
         var digits = address.substring(address.lastIndexOf(':') + 1);
         if (!digits.matches("\\d{1,5}")) {
@@ -61,27 +61,27 @@ public final class ColoSecondary {
     }
 
     /** QEMU does not tell which port it chose, so we choose; somebody may be quicker. */
-    private int openDoor(PairQmp qmp, String host) {
+    private int startNbdServer(PairQmp qmp, String host) {
         for (var attempt = 1; ; attempt++) {
-            var port = freePort(host);
+            var port = findFreePort(host);
             try {
-                qmp.run("nbd-server-start", address(host, port));
-                for (var k = 0; k < disks; k++) {
+                qmp.run("nbd-server-start", nbdServerArguments(host, port));
+                for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
                     qmp.run(
                             "block-export-add",
                             QmpClient.arguments()
                                     .put("type", "nbd")
-                                    .put("id", PairCommand.door(k))
-                                    .put("node-name", PairCommand.parent(k))
-                                    .put("name", PairCommand.door(k))
+                                    .put("id", PairCommand.secondaryExportName(diskIndex))
+                                    .put("node-name", PairCommand.parentNodeName(diskIndex))
+                                    .put("name", PairCommand.secondaryExportName(diskIndex))
                                     .put("writable", true));
                 }
                 return port;
             } catch (QmpException e) {
-                if (attempt == PORT_ATTEMPTS || e.kind() != QmpException.Kind.REFUSED) {
+                if (attempt == MAX_PORT_ATTEMPTS || e.kind() != QmpException.Kind.REFUSED) {
                     throw new HypervisorException(
                             "The secondary of "
-                                    + replica.right().vm()
+                                    + replica.runRight().vm()
                                     + " cannot listen on "
                                     + host
                                     + ": "
@@ -92,7 +92,7 @@ public final class ColoSecondary {
         }
     }
 
-    private static ObjectNode address(String host, int port) {
+    private static ObjectNode nbdServerArguments(String host, int port) {
         var server = QmpClient.arguments();
         server.putObject("addr")
                 .put("type", "inet")
@@ -102,7 +102,7 @@ public final class ColoSecondary {
         return server;
     }
 
-    private static int freePort(String host) {
+    private static int findFreePort(String host) {
         try (var socket = new ServerSocket(0, 1, InetAddress.getByName(host))) {
             return socket.getLocalPort();
         } catch (IOException e) {

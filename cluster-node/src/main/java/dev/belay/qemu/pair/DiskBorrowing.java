@@ -1,8 +1,8 @@
 package dev.belay.qemu.pair;
 
 import dev.belay.model.Epoch;
-import dev.belay.os.Waiting;
-import dev.belay.qemu.disk.LegFiles;
+import dev.belay.os.Await;
+import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replica.Manifest;
 import dev.belay.qemu.replica.QemuCommand;
@@ -19,80 +19,80 @@ import java.util.Map;
  */
 final class DiskBorrowing {
     /** A stall that ends sooner costs a guest on the fast path no restart. */
-    private static final Duration STUCK_AFTER = Duration.ofSeconds(15);
+    private static final Duration STUCK_TIMEOUT = Duration.ofSeconds(15);
 
     private final Replica replica;
-    private final PairHalf half;
+    private final PairMember member;
     private final PairQmp qmp;
     private final Manifest manifest;
-    private final Epoch own;
-    private final Epoch mirror;
-    private final List<Integer> disks;
+    private final Epoch localEpoch;
+    private final Epoch mirrorEpoch;
+    private final List<Integer> diskIndexes;
 
-    DiskBorrowing(PairHalf half) {
-        this.half = half;
-        this.replica = half.replica();
-        this.qmp = half.qmp().within(STUCK_AFTER);
+    DiskBorrowing(PairMember member) {
+        this.member = member;
+        this.replica = member.replica();
+        this.qmp = member.qmp().withTimeout(STUCK_TIMEOUT);
         this.manifest = replica.manifest();
-        this.own = replica.right().epoch();
-        this.mirror = half.state().partner().epoch();
-        this.disks = manifest.spec().mirroredDisks();
+        this.localEpoch = replica.runRight().epoch();
+        this.mirrorEpoch = member.state().peer().epoch();
+        this.diskIndexes = manifest.spec().mirroredDiskIndexes();
     }
 
     /** May be repeated after any failure in between. */
-    void run(LegFiles legs) throws IOException {
-        boolean isFast = manifest.spec().usesFastPath();
+    void run(DiskCopyFiles diskCopies) throws IOException {
+        boolean usesFastPath = manifest.spec().usesFastPath();
         // A restarted node may still be connecting, or cannot because QEMU is stuck.
-        boolean _ = Waiting.until(STUCK_AFTER, () -> !isFast || replica.qmp() != null);
+        boolean _ = Await.until(STUCK_TIMEOUT, () -> !usesFastPath || replica.qmp() != null);
         try {
-            steps();
+            switchDisks();
         } catch (QmpException e) {
             // Unlike a connection, a request to a file cannot be canceled.
-            if (isFast
+            if (usesFastPath
                     && e.kind() != QmpException.Kind.REFUSED
                     && replica.isRunning()
-                    && !replica.leashes().isPaused()
-                    && !legs.canWrite(Duration.ofSeconds(1))) {
-                replica.abandon();
+                    && !replica.watchdogs().isPaused()
+                    && !diskCopies.canWrite(Duration.ofSeconds(1))) {
+                replica.abandonStuckQemu();
             }
             throw e;
         }
     }
 
-    private void steps() throws IOException {
+    private void switchDisks() throws IOException {
         // What it waits for there fails, and pauses it; one that does not write now is paused here.
-        qmp.yank(instance -> isOwn(instance.path("node-name").asText()));
+        qmp.yank(instance -> isLocalNode(instance.path("node-name").asText()));
         qmp.run("stop");
-        for (var k : disks) {
-            borrow(k, qmp.nodes());
+        for (var diskIndex : diskIndexes) {
+            borrow(diskIndex, qmp.nodes());
         }
-        half.to(PairState.Stage.BORROWING);
+        member.transitionTo(PairState.Stage.BORROWING);
         qmp.run("cont");
-        replica.leaveDisks();
-        for (var k : disks) {
-            qmp.deleteNodes(PairCommand.primaryNodes(k, mirror));
-            qmp.deleteNodes(List.of(QemuCommand.leg(k, own)));
+        replica.abandonLocalDisks();
+        for (var diskIndex : diskIndexes) {
+            qmp.deleteNodes(PairCommand.primaryNodeNames(diskIndex, mirrorEpoch));
+            qmp.deleteNodes(List.of(QemuCommand.localCopyName(diskIndex, localEpoch)));
         }
     }
 
-    private boolean isOwn(String node) {
-        return disks.stream()
-                .anyMatch(k ->
-                        node.equals(PairCommand.own(k, mirror))
-                                || node.equals(QemuCommand.leg(k, own)));
+    private boolean isLocalNode(String node) {
+        return diskIndexes.stream()
+                .anyMatch(diskIndex ->
+                        node.equals(PairCommand.localNodeName(diskIndex, mirrorEpoch))
+                                || node.equals(QemuCommand.localCopyName(diskIndex, localEpoch)));
     }
 
-    private void borrow(int k, Map<String, Map<String, String>> nodes) {
-        var lent = PairCommand.lent(k, mirror);
-        if (nodes.getOrDefault(QemuCommand.vd(k), Map.of()).containsValue(lent)) {
+    private void borrow(int diskIndex, Map<String, Map<String, String>> nodes) {
+        var borrowedNode = PairCommand.borrowedNodeName(diskIndex, mirrorEpoch);
+        if (nodes.getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of()).containsValue(borrowedNode)) {
             return;
         }
-        if (!nodes.containsKey(lent)) {
+        if (!nodes.containsKey(borrowedNode)) {
             qmp.run(
                     "blockdev-add",
-                    PairCommand.mirrorNode(lent, manifest, k, mirror, half.state().at()));
+                    PairCommand.mirrorNode(borrowedNode, manifest, diskIndex, mirrorEpoch, member.state().address()));
         }
-        QuorumGap.fill(qmp, k, mirror, nodes, PairCommand.own(k, mirror)::equals);
-        qmp.reopen(k, lent);
+        QuorumChildReplacer.replaceLostChild(qmp, diskIndex, mirrorEpoch, nodes, PairCommand.localNodeName(diskIndex, mirrorEpoch)::equals);
+        qmp.reopen(diskIndex, borrowedNode);
     }
 }

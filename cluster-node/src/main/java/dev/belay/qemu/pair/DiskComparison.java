@@ -27,77 +27,77 @@ final class DiskComparison {
     private static final Logger log = LoggerFactory.getLogger(DiskComparison.class);
 
     /** Each is a command, for which QEMU's main loop needs a millisecond. */
-    private static final int MOST_RANGES = 1000;
+    private static final int MAX_RANGES = 1000;
 
     /** Less than QEMU takes at a time. */
-    private static final long LARGEST_STEP = 1L << 30;
+    private static final long MAX_WRITE_BYTES = 1L << 30;
 
     private final QemuSettings settings;
     private final Manifest manifest;
     private final PairQmp qmp;
-    private final Epoch secondary;
-    private final List<Integer> disks;
+    private final Epoch peerEpoch;
+    private final List<Integer> diskIndexes;
     private final String bitmap;
 
     DiskComparison(
             QemuSettings settings,
             Manifest manifest,
             PairQmp qmp,
-            Epoch secondary,
-            List<Integer> disks) {
+            Epoch peerEpoch,
+            List<Integer> diskIndexes) {
         this.settings = settings;
         this.manifest = manifest;
         this.qmp = qmp;
-        this.secondary = secondary;
-        this.disks = disks;
-        this.bitmap = PairCommand.differs(secondary);
+        this.peerEpoch = peerEpoch;
+        this.diskIndexes = diskIndexes;
+        this.bitmap = PairCommand.diffBitmapName(peerEpoch);
     }
 
     /**
-     * False: all has to be copied. Otherwise {@link PairCommand#differs} of each leg says what, and
+     * False: all has to be copied. Otherwise {@link PairCommand#diffBitmapName} of each leg says what, and
      * notes what is written from here on.
      */
-    boolean run(PairAddress at, RaiseProgress told, Runnable checkAborted) {
+    boolean run(PairAddress peerAddress, SyncProgressTracker progress, Runnable checkAborted) {
         try {
-            if (disks.isEmpty() || !disks.stream().allMatch(this::writesToOwnCopy)) {
+            if (diskIndexes.isEmpty() || !diskIndexes.stream().allMatch(this::writesToLocalCopy)) {
                 return false;
             }
-            var sums = new PeerSums(settings, manifest, at);
+            var checksums = new PeerChecksumClient(settings, manifest, peerAddress);
             try {
-                sums.ask();
+                checksums.requestChecksums();
             } catch (IOException e) {
-                log.debug("{} has no existing disk copy to compare with", manifest.right(), e);
+                log.debug("{} has no existing disk copy to compare with", manifest.runRight(), e);
                 return false;
             }
-            disks.forEach(k -> qmp.addBitmap(leg(k), bitmap));
+            diskIndexes.forEach(diskIndex -> qmp.addBitmap(localNodeName(diskIndex), bitmap));
             // Copying what differs is the other half.
-            sums.differences(told, 50, checkAborted)
-                    .forEach((k, chunks) -> mark(k, leg(k), chunks, checkAborted));
-            log.info("{} has compared its disks with those on {}", manifest.right(), at.host());
+            checksums.findDifferences(progress, 50, checkAborted)
+                    .forEach((diskIndex, chunks) -> markDirty(diskIndex, localNodeName(diskIndex), chunks, checkAborted));
+            log.info("{} has compared its disks with those on {}", manifest.runRight(), peerAddress.host());
             return true;
         } catch (IOException | RuntimeException e) {
             checkAborted.run();
             log.warn(
-                    "{}: disk comparison failed; falling back to a full sync", manifest.right(), e);
+                    "{}: disk comparison failed; falling back to a full sync", manifest.runRight(), e);
             return false;
         }
     }
 
     /** Only if the guest writes to this server's own copy do file and bitmap hold everything. */
-    private boolean writesToOwnCopy(int k) {
-        return manifest.spec().disks().get(k).kind() == DiskKind.MIRRORED
-                && qmp.nodes().getOrDefault(QemuCommand.vd(k), Map.of()).containsValue(leg(k));
+    private boolean writesToLocalCopy(int diskIndex) {
+        return manifest.spec().disks().get(diskIndex).kind() == DiskKind.MIRRORED
+                && qmp.nodes().getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of()).containsValue(localNodeName(diskIndex));
     }
 
-    private String leg(int k) {
-        return QemuCommand.leg(k, manifest.right().epoch());
+    private String localNodeName(int diskIndex) {
+        return QemuCommand.localCopyName(diskIndex, manifest.runRight().epoch());
     }
 
     /**
-     * Sets bits in a node's {@link PairCommand#differs}. QMP cannot, but writes to a null disk can.
+     * Sets bits in a node's {@link PairCommand#diffBitmapName}. QMP cannot, but writes to a null disk can.
      */
-    void mark(int k, String node, ChunkSet chunks, Runnable checkAborted) {
-        var scratch = PairCommand.scratch(k, secondary);
+    void markDirty(int diskIndex, String node, ChunkSet chunks, Runnable checkAborted) {
+        var scratch = PairCommand.scratchNodeName(diskIndex, peerEpoch);
         qmp.run(
                 "blockdev-add",
                 QmpClient.arguments()
@@ -106,22 +106,22 @@ final class DiskComparison {
                         .put("size", qmp.size(node)));
         try {
             qmp.addBitmap(scratch, bitmap);
-            long bytes = 0;
-            for (var range : chunks.ranges(MOST_RANGES)) {
-                for (long done = 0; done < range.length(); done += LARGEST_STEP) {
+            long expectedBytes = 0;
+            for (var range : chunks.ranges(MAX_RANGES)) {
+                for (long offset = 0; offset < range.length(); offset += MAX_WRITE_BYTES) {
                     checkAborted.run();
-                    write(
+                    writeZeroes(
                             scratch,
-                            range.from() + done,
-                            Math.min(LARGEST_STEP, range.length() - done));
+                            range.from() + offset,
+                            Math.min(MAX_WRITE_BYTES, range.length() - offset));
                 }
-                bytes += range.length();
+                expectedBytes += range.length();
             }
             // QEMU tells its own log alone what becomes of such a write.
-            long marked = qmp.dirtyBytes(scratch).getOrDefault(bitmap, 0L);
-            if (marked < bytes) {
+            long markedBytes = qmp.dirtyBytes(scratch).getOrDefault(bitmap, 0L);
+            if (markedBytes < expectedBytes) {
                 throw new HypervisorException(
-                        "QEMU marked only %d of %d bytes as dirty".formatted(marked, bytes), true);
+                        "QEMU marked only %d of %d bytes as dirty".formatted(markedBytes, expectedBytes), true);
             }
             qmp.mergeBitmaps(scratch, List.of(bitmap), node, bitmap);
         } finally {
@@ -129,7 +129,7 @@ final class DiskComparison {
         }
     }
 
-    private void write(String node, long from, long length) {
+    private void writeZeroes(String node, long from, long length) {
         qmp.run(
                 "human-monitor-command",
                 QmpClient.arguments()

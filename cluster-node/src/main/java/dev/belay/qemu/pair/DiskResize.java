@@ -3,7 +3,7 @@ package dev.belay.qemu.pair;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.VmSpec;
 import dev.belay.qemu.disk.DiskFiles;
-import dev.belay.qemu.disk.LegFiles;
+import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
@@ -34,48 +34,48 @@ public final class DiskResize {
     public DiskResize(QemuSettings settings, Replica replica) {
         this.settings = settings;
         this.replica = replica;
-        this.qmp = new PairQmp(replica.right(), replica::qmp);
+        this.qmp = new PairQmp(replica.runRight(), replica::qmp);
         this.daemon = new StorageDaemon(settings, replica.storageQmp());
         this.files = new DiskFiles(settings);
     }
 
-    public void to(List<DiskSpec> wanted) throws IOException {
-        var old = replica.manifest().spec();
-        var grown =
-                IntStream.range(0, old.disks().size())
-                        .filter(k -> wanted.get(k).sizeMiB() > old.disks().get(k).sizeMiB())
+    public void growTo(List<DiskSpec> desiredDisks) throws IOException {
+        var oldSpec = replica.manifest().spec();
+        var indexesToGrow =
+                IntStream.range(0, oldSpec.disks().size())
+                        .filter(diskIndex -> desiredDisks.get(diskIndex).sizeMiB() > oldSpec.disks().get(diskIndex).sizeMiB())
                         .boxed()
                         .toList();
-        var disks = new ArrayList<>(old.disks());
-        grown.forEach(k -> disks.set(k, disks.get(k).withSizeMiB(wanted.get(k).sizeMiB())));
-        var spec = old.withDisks(disks);
-        new LegFiles(settings).enlarge(spec);
-        grown.forEach(k -> grow(spec, k));
-        replica.record(replica.manifest().withSpec(spec));
+        var disks = new ArrayList<>(oldSpec.disks());
+        indexesToGrow.forEach(diskIndex -> disks.set(diskIndex, disks.get(diskIndex).withSizeMiB(desiredDisks.get(diskIndex).sizeMiB())));
+        var spec = oldSpec.withDisks(disks);
+        new DiskCopyFiles(settings).growDisks(spec);
+        indexesToGrow.forEach(diskIndex -> grow(spec, diskIndex));
+        replica.saveManifest(replica.manifest().withSpec(spec));
     }
 
-    private void grow(VmSpec spec, int k) {
-        var right = replica.right();
-        var disk = spec.disks().get(k);
-        var leg = QemuCommand.leg(k, right.epoch());
-        var interim = "resize" + k + "." + right.epoch();
+    private void grow(VmSpec spec, int diskIndex) {
+        var runRight = replica.runRight();
+        var disk = spec.disks().get(diskIndex);
+        var localNode = QemuCommand.localCopyName(diskIndex, runRight.epoch());
+        var temporaryNode = "resize" + diskIndex + "." + runRight.epoch();
         int port = replica.manifest().nbdPort();
-        if (isOn(k, leg) && qmp.size(leg) < disk.sizeMiB() * QemuImg.MIB) {
-            remove(interim);
-            daemon.exportAgain(interim, disk, files.file(spec.name(), disk, right.epoch()));
-            qmp.run("blockdev-add", QemuCommand.nbd(interim, settings.nbdAddress(), port, interim));
-            qmp.reopen(k, interim);
+        if (isBackedBy(diskIndex, localNode) && qmp.size(localNode) < disk.sizeMiB() * QemuImg.MIB) {
+            removeTemporaryNode(temporaryNode);
+            daemon.addUnlockedExport(temporaryNode, disk, files.file(spec.name(), disk, runRight.epoch()));
+            qmp.run("blockdev-add", QemuCommand.nbdNode(temporaryNode, settings.nbdAddress(), port, temporaryNode));
+            qmp.reopen(diskIndex, temporaryNode);
         }
-        if (isOn(k, interim)) {
-            qmp.deleteNodes(List.of(leg));
-            daemon.remove(
-                    QemuCommand.export(spec, k, right.epoch()),
-                    List.of("leg" + k, "lock" + k, "file" + k));
-            daemon.serveWhenFree(right, spec, files, List.of(k), settings.patience(), () -> {});
-            qmp.run("blockdev-add", QemuCommand.legNode(settings, right.epoch(), spec, k, port));
-            qmp.reopen(k, leg);
+        if (isBackedBy(diskIndex, temporaryNode)) {
+            qmp.deleteNodes(List.of(localNode));
+            daemon.removeExport(
+                    QemuCommand.exportName(spec, diskIndex, runRight.epoch()),
+                    List.of("leg" + diskIndex, "lock" + diskIndex, "file" + diskIndex));
+            daemon.serveWhenUnlocked(runRight, spec, files, List.of(diskIndex), settings.timeout(), () -> {});
+            qmp.run("blockdev-add", QemuCommand.localCopyNode(settings, runRight.epoch(), spec, diskIndex, port));
+            qmp.reopen(diskIndex, localNode);
         }
-        if (!isOn(k, leg) || qmp.size(leg) < disk.sizeMiB() * QemuImg.MIB) {
+        if (!isBackedBy(diskIndex, localNode) || qmp.size(localNode) < disk.sizeMiB() * QemuImg.MIB) {
             throw new HypervisorException(
                     "Disk '%s' is still being switched over.".formatted(disk.name()), false);
         }
@@ -83,17 +83,17 @@ public final class DiskResize {
         qmp.run(
                 "block_resize",
                 QmpClient.arguments()
-                        .put("node-name", QemuCommand.vd(k))
-                        .put("size", qmp.size(leg)));
-        remove(interim);
+                        .put("node-name", QemuCommand.topNodeName(diskIndex))
+                        .put("size", qmp.size(localNode)));
+        removeTemporaryNode(temporaryNode);
     }
 
-    private boolean isOn(int k, String node) {
-        return qmp.nodes().getOrDefault(QemuCommand.vd(k), Map.of()).containsValue(node);
+    private boolean isBackedBy(int diskIndex, String node) {
+        return qmp.nodes().getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of()).containsValue(node);
     }
 
-    private void remove(String interim) {
-        qmp.deleteNodes(List.of(interim));
-        daemon.remove(interim, List.of(interim));
+    private void removeTemporaryNode(String temporaryNode) {
+        qmp.deleteNodes(List.of(temporaryNode));
+        daemon.removeExport(temporaryNode, List.of(temporaryNode));
     }
 }

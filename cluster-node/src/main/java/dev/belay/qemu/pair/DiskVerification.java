@@ -1,10 +1,10 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.decision.CopyStage;
-import dev.belay.job.StepNews;
+import dev.belay.decision.SyncStage;
+import dev.belay.job.ProgressStream;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.ChunkSet;
-import dev.belay.qemu.disk.LegSums;
+import dev.belay.qemu.disk.DiskChecksums;
 import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
@@ -30,130 +30,130 @@ import java.util.function.BooleanSupplier;
  * complete.
  */
 public final class DiskVerification {
-    private static final int SECTOR = 512;
-    private static final int STEP = 1 << 20;
+    private static final int SECTOR_BYTES = 512;
+    private static final int READ_BYTES = 1 << 20;
 
     /** More than one, because a guest may toggle a sector between two values. */
-    private static final int REREADS = 8;
+    private static final int MAX_REREADS = 8;
 
     /** After so many damaged steps, the remaining suspects are resynced without being counted. */
-    private static final int MOST_COUNTED = 100;
+    private static final int MAX_DIFFERING_READS = 100;
 
-    private static final int HASHED_PERCENT = 90;
+    private static final int CHECKSUM_PHASE_PERCENT = 90;
 
     private final QemuSettings settings;
-    private final PairHalf half;
+    private final PairMember member;
     private final Manifest manifest;
     private final BooleanSupplier isCanceled;
-    private Map<Integer, ChunkSet> suspects = Map.of();
+    private Map<Integer, ChunkSet> suspectChunks = Map.of();
 
-    public DiskVerification(QemuSettings settings, PairHalf half, BooleanSupplier isCanceled) {
+    public DiskVerification(QemuSettings settings, PairMember member, BooleanSupplier isCanceled) {
         this.settings = settings;
-        this.half = half;
-        this.manifest = half.replica().manifest();
+        this.member = member;
+        this.manifest = member.replica().manifest();
         this.isCanceled = isCanceled;
     }
 
     /** Returns how many bytes differ at least, by the disk's name. */
-    public Map<String, Long> compare(BulkQueue queue, StepNews news) throws IOException {
+    public Map<String, Long> compare(BulkQueue queue, ProgressStream listener) throws IOException {
         var percent = new AtomicInteger();
-        var pace =
-                new CopyPace(now ->
-                        now.waitingFor()
+        var estimator =
+                new CopyTimeEstimator(transfer ->
+                        transfer.waitingFor()
                                 .ifPresentOrElse(
-                                        news::waitingFor,
+                                        listener::reportWaiting,
                                         () ->
-                                                news.bytes(
+                                                listener.reportBytes(
                                                         percent.get(),
-                                                        now.bytes(),
-                                                        now.totalBytes())));
+                                                        transfer.bytes(),
+                                                        transfer.totalBytes())));
         try (var ticket = SyncTicket.forVerification(queue, manifest.spec())) {
             return compare(
-                    new RaiseProgress(
-                            CopyStage.MIRROR,
-                            settings.pairs().stall(),
-                            new RaiseNews((_, done) -> percent.set(done), pace, ticket),
+                    new SyncProgressTracker(
+                            SyncStage.MIRROR,
+                            settings.pairs().stallTimeout(),
+                            new SyncContext((_, percentDone) -> percent.set(percentDone), estimator, ticket),
                             0));
         }
     }
 
-    private Map<String, Long> compare(RaiseProgress told) throws IOException {
-        told.awaitAdmission(this::check);
-        var sums = new PeerSums(settings, manifest, half.state().at());
-        sums.ask();
-        try (Closeable _ = sums::finish) {
-            suspects = sums.differences(told, HASHED_PERCENT, this::check);
+    private Map<String, Long> compare(SyncProgressTracker progress) throws IOException {
+        progress.awaitAdmission(this::checkNotAborted);
+        var checksums = new PeerChecksumClient(settings, manifest, member.state().address());
+        checksums.requestChecksums();
+        try (Closeable _ = checksums::cancelRequest) {
+            suspectChunks = checksums.findDifferences(progress, CHECKSUM_PHASE_PERCENT, this::checkNotAborted);
         }
-        var differing = new LinkedHashMap<String, Long>();
-        for (var disk : suspects.entrySet()) {
-            differing.put(
+        var differingBytesByDisk = new LinkedHashMap<String, Long>();
+        for (var disk : suspectChunks.entrySet()) {
+            differingBytesByDisk.put(
                     manifest.spec().disks().get(disk.getKey()).name(),
-                    confirm(disk.getKey(), disk.getValue(), told));
+                    countDifferingBytes(disk.getKey(), disk.getValue(), progress));
         }
-        check();
-        if (differing.values().stream().allMatch(bytes -> bytes == 0)) {
-            Files.deleteIfExists(record(half));
+        checkNotAborted();
+        if (differingBytesByDisk.values().stream().allMatch(bytes -> bytes == 0)) {
+            Files.deleteIfExists(markerFile(member));
         }
-        return differing;
+        return differingBytesByDisk;
     }
 
-    private long confirm(int k, ChunkSet chunks, RaiseProgress told) throws IOException {
-        long total = chunks.ranges().mapToLong(LegSums.Range::length).sum();
-        long done = 0;
-        told.beginAnew();
-        long bytes = 0;
-        int damaged = 0;
+    private long countDifferingBytes(int diskIndex, ChunkSet chunks, SyncProgressTracker progress) throws IOException {
+        long totalBytes = chunks.ranges().mapToLong(DiskChecksums.Range::length).sum();
+        long checkedBytes = 0;
+        progress.resetStallTimer();
+        long differingBytes = 0;
+        int differingReads = 0;
         try (var local =
                         NbdClient.open(
                                 settings.nbdAddress(),
                                 manifest.nbdPort(),
-                                QemuCommand.export(manifest.spec(), k, manifest.right().epoch()));
-                var peer = half.openPeerDisk(k)) {
+                                QemuCommand.exportName(manifest.spec(), diskIndex, manifest.runRight().epoch()));
+                var peer = member.openPeerDisk(diskIndex)) {
             for (var ranges = chunks.ranges().iterator(); ranges.hasNext(); ) {
                 var range = ranges.next();
-                for (long at = range.from();
-                        at < range.end() && damaged < MOST_COUNTED;
-                        at += STEP) {
-                    check();
-                    int length = (int) Math.min(STEP, range.end() - at);
-                    long sectors = differingSectors(local, peer, at, length);
-                    done += length;
-                    told.expect(done, total - done);
-                    bytes += sectors * SECTOR;
-                    damaged += sectors > 0 ? 1 : 0;
+                for (long offset = range.from();
+                        offset < range.end() && differingReads < MAX_DIFFERING_READS;
+                        offset += READ_BYTES) {
+                    checkNotAborted();
+                    int length = (int) Math.min(READ_BYTES, range.end() - offset);
+                    long sectors = differingSectors(local, peer, offset, length);
+                    checkedBytes += length;
+                    progress.recordProgress(checkedBytes, totalBytes - checkedBytes);
+                    differingBytes += sectors * SECTOR_BYTES;
+                    differingReads += sectors > 0 ? 1 : 0;
                 }
             }
         }
-        return bytes;
+        return differingBytes;
     }
 
-    private int differingSectors(NbdClient local, NbdClient peer, long at, int length)
+    private int differingSectors(NbdClient local, NbdClient peer, long offset, int length)
             throws IOException {
-        var here = local.read(at, length);
-        byte[] there;
+        var localData = local.read(offset, length);
+        byte[] peerData;
         try {
-            there = peer.read(at, length);
+            peerData = peer.read(offset, length);
         } catch (NbdClient.DiskError _) {
             // An unreadable sector, which a rewrite may fix.
             return 1;
         }
-        var sectors = unequal(here, there);
-        for (int round = 0; round < REREADS && !sectors.isEmpty(); round++) {
+        var sectors = unequalSectors(localData, peerData);
+        for (int round = 0; round < MAX_REREADS && !sectors.isEmpty(); round++) {
             // An empty transaction waits for all requests in flight.
-            var nothing = QmpClient.arguments();
-            nothing.putArray("actions");
-            half.qmp().run("transaction", nothing);
-            sectors.andNot(unequal(here, local.read(at, length)));
-            sectors.andNot(unequal(there, peer.read(at, length)));
+            var emptyTransaction = QmpClient.arguments();
+            emptyTransaction.putArray("actions");
+            member.qmp().run("transaction", emptyTransaction);
+            sectors.andNot(unequalSectors(localData, local.read(offset, length)));
+            sectors.andNot(unequalSectors(peerData, peer.read(offset, length)));
         }
         return sectors.cardinality();
     }
 
-    private static BitSet unequal(byte[] one, byte[] other) {
+    private static BitSet unequalSectors(byte[] left, byte[] right) {
         var sectors = new BitSet();
-        for (int at = 0; at < one.length; at += SECTOR) {
-            int end = Math.min(one.length, at + SECTOR);
-            sectors.set(at / SECTOR, !Arrays.equals(one, at, end, other, at, end));
+        for (int offset = 0; offset < left.length; offset += SECTOR_BYTES) {
+            int end = Math.min(left.length, offset + SECTOR_BYTES);
+            sectors.set(offset / SECTOR_BYTES, !Arrays.equals(left, offset, end, right, offset, end));
         }
         return sectors;
     }
@@ -162,9 +162,9 @@ public final class DiskVerification {
      * Reports the peer as lost, because a copy that differs is not valid (safety.md 2). The resync
      * that follows includes the differences. Call it in the VM's turn.
      */
-    public void outdatePeer() {
+    public void markPeerOutdated() {
         markDifferences();
-        half.loss().lost("verification found that its disk copy differs");
+        member.peerLoss().onPeerLost("verification found that its disk copy differs");
     }
 
     /**
@@ -173,33 +173,33 @@ public final class DiskVerification {
      */
     public void recordDifferences() throws IOException {
         markDifferences();
-        Files.writeString(record(half), "");
+        Files.writeString(markerFile(member), "");
     }
 
     private void markDifferences() {
-        check();
-        var peer = half.state().partner().epoch();
-        var marks =
+        checkNotAborted();
+        var peerEpoch = member.state().peer().epoch();
+        var comparison =
                 new DiskComparison(
-                        settings, manifest, half.qmp(), peer, manifest.spec().mirroredDisks());
-        suspects.forEach((k, chunks) -> {
-            var quorum = PairCommand.quorum(k, peer);
-            half.qmp().addBitmap(quorum, PairCommand.differs(peer));
-            marks.mark(k, quorum, chunks, () -> {});
+                        settings, manifest, member.qmp(), peerEpoch, manifest.spec().mirroredDiskIndexes());
+        suspectChunks.forEach((diskIndex, chunks) -> {
+            var quorum = PairCommand.quorumNodeName(diskIndex, peerEpoch);
+            member.qmp().addBitmap(quorum, PairCommand.diffBitmapName(peerEpoch));
+            comparison.markDirty(diskIndex, quorum, chunks, () -> {});
         });
     }
 
     /** Whether the last verification of this primary found differences that are not repaired. */
-    public static boolean hasDifferences(PairHalf half) {
-        return half.writesToBoth() && Files.exists(record(half));
+    public static boolean hasDifferences(PairMember member) {
+        return member.writesToBothCopies() && Files.exists(markerFile(member));
     }
 
-    private static Path record(PairHalf half) {
-        return half.replica().files().differences(half.state().partner().epoch());
+    private static Path markerFile(PairMember member) {
+        return member.replica().files().differencesMarker(member.state().peer().epoch());
     }
 
-    private void check() {
-        if (isCanceled.getAsBoolean() || !half.writesToBoth()) {
+    private void checkNotAborted() {
+        if (isCanceled.getAsBoolean() || !member.writesToBothCopies()) {
             throw new HypervisorException(
                     isCanceled.getAsBoolean()
                             ? "it was canceled"

@@ -3,7 +3,7 @@ package dev.belay.qemu.pair;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.os.DurableFile;
-import dev.belay.qemu.disk.LegPaths;
+import dev.belay.qemu.disk.DiskCopyPaths;
 import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.Replica;
@@ -23,71 +23,71 @@ import org.slf4j.LoggerFactory;
  * it. Blocks.
  *
  * @param files of the primary
- * @param peer the epoch whose flushes are counted
+ * @param peerEpoch the epoch whose flushes are counted
  */
-public record FlushCounter(ReplicaFiles files, Epoch peer) {
+public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
     private static final Logger log = LoggerFactory.getLogger(FlushCounter.class);
 
     /** The name of the block node and of its export. */
-    static final String NAME = "flushes";
+    static final String EXPORT_NAME = "flushes";
 
     /** One sector, so that a write is atomic: the epoch, then the count. */
-    private static final int SIZE = 512;
+    private static final int RECORD_BYTES = 512;
 
     /**
      * From this version on, every primary tracks unflushed writes. The file's existence says so.
      */
-    private static final int SINCE = 3;
+    private static final int MIN_CLUSTER_VERSION = 3;
 
     /** On the peer, before a primary knows of it. The file keeps the count of the last epoch. */
     public static void export(
-            QemuSettings settings, Replica replica, PairQmp server, int clusterVersion)
+            QemuSettings settings, Replica replica, PairQmp qmp, int clusterVersion)
             throws IOException {
-        if (clusterVersion >= SINCE && replica.manifest().spec().isMirrored()) {
-            var file = new LegPaths(settings).flushCounter(replica.right().vm());
-            if (file.toFile().length() != SIZE) {
-                DurableFile.write(file, new byte[SIZE]);
+        if (clusterVersion >= MIN_CLUSTER_VERSION && replica.manifest().spec().isMirrored()) {
+            var file = new DiskCopyPaths(settings).flushCounter(replica.runRight().vm());
+            if (file.toFile().length() != RECORD_BYTES) {
+                DurableFile.write(file, new byte[RECORD_BYTES]);
             }
-            server.exportFile(NAME, file);
+            qmp.exportFile(EXPORT_NAME, file);
         }
     }
 
     /** Call it after a successful flush of the peer's disk. */
-    void increment(PairAddress at) throws IOException {
-        long next = count() + 1;
-        try (var export = NbdClient.open(at.host(), at.disks(), NAME)) {
-            export.write(0, ByteBuffer.allocate(SIZE).putLong(peer.value()).putLong(next).array());
+    void increment(PairAddress peerAddress) throws IOException {
+        long nextCount = count() + 1;
+        try (var export = NbdClient.open(peerAddress.host(), peerAddress.nbdPort(), EXPORT_NAME)) {
+            export.write(0, ByteBuffer.allocate(RECORD_BYTES).putLong(peerEpoch.value()).putLong(nextCount).array());
             export.flush();
         } catch (NbdClient.UnknownExport e) {
-            if (next > 1) {
+            if (nextCount > 1) {
                 // The stored count would vouch for a copy that was rolled back to it.
                 throw e;
             }
             // The peer predates the counter, so its disks are compared after a power cut.
             return;
         }
-        DurableFile.write(file(), Long.toString(next));
+        DurableFile.write(file(), Long.toString(nextCount));
     }
 
     /** Whether the copy at this address has all writes that the primary no longer tracks. */
-    boolean isCurrent(PairAddress at) {
+    boolean peerHasAllFlushedWrites(PairAddress peerAddress) {
         try {
-            long expected = count();
-            if (expected == 0) {
+            long expectedCount = count();
+            if (expectedCount == 0) {
                 return true;
             }
-            try (var export = NbdClient.open(at.host(), at.disks(), NAME)) {
-                var stored = ByteBuffer.wrap(export.read(0, SIZE));
-                if (stored.getLong() == peer.value() && stored.getLong() >= expected) {
+            try (var export = NbdClient.open(peerAddress.host(), peerAddress.nbdPort(), EXPORT_NAME)) {
+                var peerRecord = ByteBuffer.wrap(export.read(0, RECORD_BYTES));
+                if (peerRecord.getLong() == peerEpoch.value() && peerRecord.getLong() >= expectedCount) {
                     return true;
                 }
             }
             log.warn(
                     "The disks of {} on {} were rolled back, so they will be compared in full",
                     files.vm(),
-                    at.host());
+                    peerAddress.host());
         } catch (IOException e) {
-            log.warn("Could not check the age of the disks of {} on {}", files.vm(), at.host(), e);
+            log.warn("Could not check the age of the disks of {} on {}", files.vm(), peerAddress.host(), e);
         }
         return false;
     }
@@ -97,6 +97,6 @@ public record FlushCounter(ReplicaFiles files, Epoch peer) {
     }
 
     private Path file() {
-        return files.flushCount(peer);
+        return files.flushCount(peerEpoch);
     }
 }

@@ -29,12 +29,12 @@ final class FrameRelay {
     private static final short ALL_PROTOCOLS = Short.reverseBytes((short) 3);
 
     /** The largest segment with its headers. QEMU's redirector takes no more. */
-    private static final int MAX_PACKET = 65536 + 1024;
+    private static final int MAX_PACKET_BYTES = 65536 + 1024;
 
     /** QEMU queues 1,024 tickets, and a checkpoint may be 10 s away. */
-    private static final Duration TICK = Duration.ofMillis(10);
+    private static final Duration TICKET_INTERVAL = Duration.ofMillis(10);
 
-    private static final Duration IDLE = Duration.ofMillis(100);
+    private static final Duration IDLE_POLL_INTERVAL = Duration.ofMillis(100);
     private static final Duration PROBE_INTERVAL = Duration.ofSeconds(1);
 
     private final Replica replica;
@@ -43,8 +43,8 @@ final class FrameRelay {
     private final HeldFrames frames = new HeldFrames(ThreadLocalRandom.current().nextLong());
     private final CountDownLatch drained = new CountDownLatch(1);
     private volatile boolean finishing;
-    private long nextTicket = System.nanoTime();
-    private long nextProbe = System.nanoTime();
+    private long nextTicketNanos = System.nanoTime();
+    private long nextProbeNanos = System.nanoTime();
 
     private FrameRelay(Replica replica, KernelSocket tap, SocketChannel qemu) {
         this.replica = replica;
@@ -55,11 +55,11 @@ final class FrameRelay {
     static FrameRelay start(Replica replica, String device, Path redirector) throws IOException {
         var tap = KernelSocket.open(AF_PACKET, 0);
         try {
-            tap.filter(HeldFrames.FILTER.stream().mapToLong(Long::longValue).toArray());
-            tap.set(SOL_PACKET, PACKET_VNET_HDR, number(1));
-            tap.set(SOL_PACKET, PACKET_IGNORE_OUTGOING, number(1));
+            tap.attachFilter(HeldFrames.FILTER.stream().mapToLong(Long::longValue).toArray());
+            tap.setOption(SOL_PACKET, PACKET_VNET_HDR, intOption(1));
+            tap.setOption(SOL_PACKET, PACKET_IGNORE_OUTGOING, intOption(1));
             // Released frames pass this socket again, and must not crowd out a ticket.
-            tap.set(SOL_SOCKET, SO_RCVBUFFORCE, number(2 * HeldFrames.MAX_BYTES));
+            tap.setOption(SOL_SOCKET, SO_RCVBUFFORCE, intOption(2 * HeldFrames.MAX_BYTES));
             tap.bind(
                     ByteBuffer.allocate(20)
                             .order(ByteOrder.nativeOrder())
@@ -81,7 +81,7 @@ final class FrameRelay {
         }
     }
 
-    private static ByteBuffer number(int value) {
+    private static ByteBuffer intOption(int value) {
         return ByteBuffer.allocate(Integer.BYTES).order(ByteOrder.nativeOrder()).putInt(0, value);
     }
 
@@ -90,7 +90,7 @@ final class FrameRelay {
         finishing = true;
         try {
             if (!drained.await(1, TimeUnit.SECONDS)) {
-                log.warn("{}: held IPv6 packets were dropped", replica.right());
+                log.warn("{}: held IPv6 packets were dropped", replica.runRight());
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -101,8 +101,8 @@ final class FrameRelay {
         try (tap;
                 qemu) {
             try {
-                while (!finishing && replica.isRunning() && !replica.isReleased()) {
-                    step();
+                while (!finishing && replica.isRunning() && !replica.isDetached()) {
+                    relayOnce();
                 }
                 if (finishing) {
                     send(frames.release(Long.MAX_VALUE));
@@ -112,28 +112,28 @@ final class FrameRelay {
             }
         } catch (IOException e) {
             if (replica.isRunning() && !finishing) {
-                log.warn("{}: IPv6 is blocked until lockstep is restarted", replica.right(), e);
+                log.warn("{}: IPv6 is blocked until lockstep is restarted", replica.runRight(), e);
             }
         }
     }
 
-    private void step() throws IOException {
-        tap.waitFor(frames.needsTicket() ? TICK : IDLE);
+    private void relayOnce() throws IOException {
+        tap.setReceiveTimeout(frames.needsTicket() ? TICKET_INTERVAL : IDLE_POLL_INTERVAL);
         byte[] packet;
         try {
-            packet = tap.receive(MAX_PACKET).array();
+            packet = tap.receive(MAX_PACKET_BYTES).array();
         } catch (IOException _) {
             // A timeout, or one packet with an offload that the socket cannot describe.
             packet = new byte[0];
         }
         send(frames.accept(packet));
         long now = System.nanoTime();
-        if (!frames.isEmpty() && now - nextProbe >= 0) {
-            nextProbe = now + PROBE_INTERVAL.toNanos();
+        if (!frames.isEmpty() && now - nextProbeNanos >= 0) {
+            nextProbeNanos = now + PROBE_INTERVAL.toNanos();
             send(List.of(HeldFrames.probe()));
         }
-        if (frames.needsTicket() && now - nextTicket >= 0) {
-            nextTicket = now + TICK.toNanos();
+        if (frames.needsTicket() && now - nextTicketNanos >= 0) {
+            nextTicketNanos = now + TICKET_INTERVAL.toNanos();
             send(List.of(frames.ticket()));
         }
     }

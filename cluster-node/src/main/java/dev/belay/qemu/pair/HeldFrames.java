@@ -22,7 +22,7 @@ final class HeldFrames {
     static final int MAX_BYTES = 4 << 20;
 
     /** The virtio header that a packet socket adds, which keeps offloaded segments intact. */
-    static final int SOCKET_HEADER = 10;
+    static final int SOCKET_HEADER_BYTES = 10;
 
     /**
      * Passes IPv6, probes (EtherType 0) and tickets (source 03:00:…), as classic BPF. It first
@@ -41,39 +41,39 @@ final class HeldFrames {
                     bpf(0x06, 0, 0, 0));
 
     /** From 192.0.2.1 to 192.0.2.2 (RFC 5737), with the experimental protocol 253 (RFC 3692). */
-    private static final byte[] TICKET =
+    private static final byte[] TICKET_HEADER =
             HexFormat.of()
                     .parseHex(
                             "020000000002030000000001"
                                     + "0800"
                                     + "450000240000000001fd0000c0000201c0000202");
 
-    private static final int SOURCE = 6;
-    private static final int TYPE = 12;
-    private static final int NEXT_HEADER = 20;
-    private static final int ICMP_TYPE = 54;
+    private static final int SOURCE_MAC_OFFSET = 6;
+    private static final int ETHERTYPE_OFFSET = 12;
+    private static final int NEXT_HEADER_OFFSET = 20;
+    private static final int ICMP_TYPE_OFFSET = 54;
     private static final int PROBE_LENGTH = 96;
-    private static final int MAX_HEADER = 32;
+    private static final int MAX_HEADER_BYTES = 32;
 
     /** Each frame also costs this much heap, which matters for a flood of tiny ones. */
-    private static final int OVERHEAD = 128;
+    private static final int FRAME_OVERHEAD_BYTES = 128;
 
-    private record Held(long number, ByteBuffer packet) {}
+    private record QueuedFrame(long number, ByteBuffer packet) {}
 
-    private final Deque<Held> held = new ArrayDeque<>();
+    private final Deque<QueuedFrame> queue = new ArrayDeque<>();
 
     /** Tickets of an earlier node process may still be in QEMU. */
-    private final long session;
+    private final long sessionId;
 
-    private long count;
-    private long ticketed;
-    private long bytes;
+    private long lastFrameNumber;
+    private long lastTicketedNumber;
+    private long queuedBytes;
 
     /** The length of QEMU's own header, which depends on the guest's driver; -1 until probed. */
-    private int header = -1;
+    private int qemuHeaderBytes = -1;
 
-    HeldFrames(long session) {
-        this.session = session;
+    HeldFrames(long sessionId) {
+        this.sessionId = sessionId;
     }
 
     private static long bpf(int code, int ifTrue, int ifFalse, long value) {
@@ -88,90 +88,90 @@ final class HeldFrames {
     /** Takes a packet from the tap, and returns the messages for QEMU that it releases. */
     List<ByteBuffer> accept(byte[] packet) {
         var frame =
-                ByteBuffer.wrap(packet).position(Math.min(SOCKET_HEADER, packet.length)).slice();
+                ByteBuffer.wrap(packet).position(Math.min(SOCKET_HEADER_BYTES, packet.length)).slice();
         if (isTicket(packet, frame)) {
-            return release(frame.getLong(TICKET.length + Long.BYTES));
+            return release(frame.getLong(TICKET_HEADER.length + Long.BYTES));
         }
-        if (frame.limit() < ICMP_TYPE) {
+        if (frame.limit() < ICMP_TYPE_OFFSET) {
             return List.of();
         }
-        int stripped = PROBE_LENGTH - frame.limit();
-        if (frame.getShort(TYPE) == 0 && stripped >= 0 && stripped <= MAX_HEADER) {
-            if (stripped != header && (stripped == 0 || stripped >= SOCKET_HEADER)) {
-                header = stripped;
+        int strippedBytes = PROBE_LENGTH - frame.limit();
+        if (frame.getShort(ETHERTYPE_OFFSET) == 0 && strippedBytes >= 0 && strippedBytes <= MAX_HEADER_BYTES) {
+            if (strippedBytes != qemuHeaderBytes && (strippedBytes == 0 || strippedBytes >= SOCKET_HEADER_BYTES)) {
+                qemuHeaderBytes = strippedBytes;
                 // Tickets with the wrong header are lost.
-                ticketed = 0;
+                lastTicketedNumber = 0;
             }
-        } else if (mustWait(frame) && bytes + packet.length + OVERHEAD <= MAX_BYTES) {
-            bytes += packet.length + OVERHEAD;
-            held.add(new Held(++count, ByteBuffer.wrap(packet)));
+        } else if (mustWait(frame) && queuedBytes + packet.length + FRAME_OVERHEAD_BYTES <= MAX_BYTES) {
+            queuedBytes += packet.length + FRAME_OVERHEAD_BYTES;
+            queue.add(new QueuedFrame(++lastFrameNumber, ByteBuffer.wrap(packet)));
         }
         return List.of();
     }
 
     private boolean isTicket(byte[] packet, ByteBuffer frame) {
-        return frame.limit() == TICKET.length + 2 * Long.BYTES
+        return frame.limit() == TICKET_HEADER.length + 2 * Long.BYTES
                 && Arrays.equals(
                         packet,
-                        SOCKET_HEADER,
-                        SOCKET_HEADER + TICKET.length,
-                        TICKET,
+                        SOCKET_HEADER_BYTES,
+                        SOCKET_HEADER_BYTES + TICKET_HEADER.length,
+                        TICKET_HEADER,
                         0,
-                        TICKET.length)
-                && frame.getLong(TICKET.length) == session;
+                        TICKET_HEADER.length)
+                && frame.getLong(TICKET_HEADER.length) == sessionId;
     }
 
     private static boolean mustWait(ByteBuffer frame) {
         boolean isNeighborDiscovery =
-                frame.get(NEXT_HEADER) == 58
-                        && frame.limit() > ICMP_TYPE
-                        && (frame.get(ICMP_TYPE) == (byte) 135
-                                || frame.get(ICMP_TYPE) == (byte) 136);
-        return frame.getShort(TYPE) == (short) 0x86dd
-                && (frame.get(SOURCE) & 1) == 0
+                frame.get(NEXT_HEADER_OFFSET) == 58
+                        && frame.limit() > ICMP_TYPE_OFFSET
+                        && (frame.get(ICMP_TYPE_OFFSET) == (byte) 135
+                                || frame.get(ICMP_TYPE_OFFSET) == (byte) 136);
+        return frame.getShort(ETHERTYPE_OFFSET) == (short) 0x86dd
+                && (frame.get(SOURCE_MAC_OFFSET) & 1) == 0
                 && !isNeighborDiscovery;
     }
 
     boolean isEmpty() {
-        return held.isEmpty();
+        return queue.isEmpty();
     }
 
     boolean needsTicket() {
-        return header >= 0 && !held.isEmpty() && ticketed < count;
+        return qemuHeaderBytes >= 0 && !queue.isEmpty() && lastTicketedNumber < lastFrameNumber;
     }
 
     /** Returns a ticket for all frames so far. Call only if {@link #needsTicket}. */
     ByteBuffer ticket() {
-        ticketed = count;
-        return message(header, TICKET.length + 2 * Long.BYTES)
-                .put(TICKET)
-                .putLong(session)
-                .putLong(count)
+        lastTicketedNumber = lastFrameNumber;
+        return message(qemuHeaderBytes, TICKET_HEADER.length + 2 * Long.BYTES)
+                .put(TICKET_HEADER)
+                .putLong(sessionId)
+                .putLong(lastFrameNumber)
                 .rewind();
     }
 
     /** Returns the frames up to this number, marked for the packet filter. */
-    List<ByteBuffer> release(long upTo) {
+    List<ByteBuffer> release(long maxNumber) {
         var messages = new ArrayList<ByteBuffer>();
-        while (header >= 0 && !held.isEmpty() && held.getFirst().number() <= upTo) {
-            var packet = held.removeFirst().packet();
-            bytes -= packet.limit() + OVERHEAD;
-            int length = packet.limit() - SOCKET_HEADER;
-            var message = message(header, length);
-            int frame = message.position();
-            message.put(frame - header, packet, 0, Math.min(header, SOCKET_HEADER))
-                    .put(frame, packet, SOCKET_HEADER, length)
-                    .put(frame + SOURCE, (byte) (message.get(frame + SOURCE) | 1));
+        while (qemuHeaderBytes >= 0 && !queue.isEmpty() && queue.getFirst().number() <= maxNumber) {
+            var packet = queue.removeFirst().packet();
+            queuedBytes -= packet.limit() + FRAME_OVERHEAD_BYTES;
+            int length = packet.limit() - SOCKET_HEADER_BYTES;
+            var message = message(qemuHeaderBytes, length);
+            int frameOffset = message.position();
+            message.put(frameOffset - qemuHeaderBytes, packet, 0, Math.min(qemuHeaderBytes, SOCKET_HEADER_BYTES))
+                    .put(frameOffset, packet, SOCKET_HEADER_BYTES, length)
+                    .put(frameOffset + SOURCE_MAC_OFFSET, (byte) (message.get(frameOffset + SOURCE_MAC_OFFSET) | 1));
             messages.add(message.rewind());
         }
         return messages;
     }
 
     /** Returns a message in the redirector's format, positioned at its frame. */
-    private static ByteBuffer message(int header, int frame) {
-        return ByteBuffer.allocate(2 * Integer.BYTES + header + frame)
-                .putInt(header + frame)
-                .putInt(header)
-                .position(2 * Integer.BYTES + header);
+    private static ByteBuffer message(int qemuHeaderBytes, int frameBytes) {
+        return ByteBuffer.allocate(2 * Integer.BYTES + qemuHeaderBytes + frameBytes)
+                .putInt(qemuHeaderBytes + frameBytes)
+                .putInt(qemuHeaderBytes)
+                .position(2 * Integer.BYTES + qemuHeaderBytes);
     }
 }

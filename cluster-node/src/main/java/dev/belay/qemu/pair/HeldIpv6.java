@@ -1,7 +1,7 @@
 package dev.belay.qemu.pair;
 
 import dev.belay.model.Ipv6;
-import dev.belay.qemu.network.Gate;
+import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.network.Ipv6Rule;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Replica;
@@ -16,25 +16,25 @@ import java.util.stream.IntStream;
 public final class HeldIpv6 {
     private final Replica replica;
     private final PairQmp qmp;
-    private final Gate gate;
-    private final List<Integer> nics;
+    private final PacketFilter packetFilter;
+    private final List<Integer> nicIndexes;
     private final Map<Integer, FrameRelay> relays = new HashMap<>();
     private boolean isStopped;
 
-    HeldIpv6(Replica replica, PairQmp qmp, Gate gate) {
+    HeldIpv6(Replica replica, PairQmp qmp, PacketFilter packetFilter) {
         this.replica = replica;
         this.qmp = qmp;
-        this.gate = gate;
-        var all = replica.manifest().spec().nics();
-        this.nics =
-                IntStream.range(0, all.size())
-                        .filter(k -> all.get(k).ipv6() == Ipv6.HELD)
+        this.packetFilter = packetFilter;
+        var nicSpecs = replica.manifest().spec().nics();
+        this.nicIndexes =
+                IntStream.range(0, nicSpecs.size())
+                        .filter(i -> nicSpecs.get(i).ipv6() == Ipv6.HELD)
                         .boxed()
                         .toList();
     }
 
     /** The name of the filter that injects tickets, and of its chardev. */
-    static String filter(int nic) {
+    static String filterId(int nic) {
         return "held0-" + nic;
     }
 
@@ -43,14 +43,14 @@ public final class HeldIpv6 {
         if (isStopped) {
             return;
         }
-        for (int nic : nics) {
+        for (int nic : nicIndexes) {
             if (relays.containsKey(nic)) {
                 continue;
             }
-            var socket = replica.files().filter("held" + nic);
-            if (!qmp.hasObject(filter(nic))) {
+            var socket = replica.files().filterSocket("held" + nic);
+            if (!qmp.hasObject(filterId(nic))) {
                 Files.deleteIfExists(socket);
-                var chardev = QmpClient.arguments().put("id", filter(nic));
+                var chardev = QmpClient.arguments().put("id", filterId(nic));
                 var data = chardev.putObject("backend").put("type", "socket").putObject("data");
                 data.put("server", true).put("wait", false);
                 data.putObject("addr")
@@ -62,14 +62,14 @@ public final class HeldIpv6 {
                         "object-add",
                         QmpClient.arguments()
                                 .put("qom-type", "filter-redirector")
-                                .put("id", filter(nic))
+                                .put("id", filterId(nic))
                                 .put("netdev", "hn" + nic)
                                 .put("queue", "rx")
-                                .put("indev", filter(nic))
+                                .put("indev", filterId(nic))
                                 .put("vnet_hdr_support", true));
             }
             var tap = replica.taps().get(nic);
-            gate.setIpv6(tap, Ipv6Rule.HOLD);
+            packetFilter.setIpv6(tap, Ipv6Rule.HOLD);
             relays.put(nic, FrameRelay.start(replica, tap, socket));
         }
     }
@@ -77,13 +77,13 @@ public final class HeldIpv6 {
     /** Call once the guest runs without a secondary. Sends what is still held. May be repeated. */
     synchronized void stop() {
         isStopped = true;
-        if (nics.isEmpty()) {
+        if (nicIndexes.isEmpty()) {
             return;
         }
-        nics.forEach(nic -> gate.setIpv6(replica.taps().get(nic), Ipv6Rule.PASS));
+        nicIndexes.forEach(nic -> packetFilter.setIpv6(replica.taps().get(nic), Ipv6Rule.PASS));
         relays.values().forEach(FrameRelay::finish);
         relays.clear();
-        var filters = nics.stream().map(HeldIpv6::filter).toList();
+        var filters = nicIndexes.stream().map(HeldIpv6::filterId).toList();
         qmp.removeObjects(filters);
         qmp.removeChardevs(filters);
     }

@@ -1,6 +1,6 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.replica.ProcessId;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -30,26 +30,26 @@ import org.slf4j.LoggerFactory;
 final class HugePages {
     private static final Logger log = LoggerFactory.getLogger(HugePages.class);
 
-    private static final Path SETTING = Path.of("/sys/kernel/mm/transparent_hugepage/enabled");
+    private static final Path THP_SETTING = Path.of("/sys/kernel/mm/transparent_hugepage/enabled");
 
     private static final long MIB = 1024 * 1024;
-    private static final long HUGE = 2 * MIB;
+    private static final long HUGE_PAGE_BYTES = 2 * MIB;
 
     /** At a time: QEMU cannot change its memory's layout meanwhile. */
-    private static final long STEP = 8 * MIB;
+    private static final long CHUNK_BYTES = 8 * MIB;
 
-    private static final long LOOK_MILLIS = 10;
-    private static final int TRIES = 4;
+    private static final long POLL_MILLIS = 10;
+    private static final int MAX_ATTEMPTS = 4;
 
     private static final long PIDFD_OPEN = 434;
     private static final long PROCESS_MADVISE = 440;
     private static final long MADV_COLLAPSE = 25;
 
     /** {@code 7fd9c3e00000-7fda43e00000 rw-p 00000000 00:00 0}: memory that no file is behind. */
-    private static final Pattern ANONYMOUS =
+    private static final Pattern ANONYMOUS_MAPPING =
             Pattern.compile("(\\p{XDigit}+)-(\\p{XDigit}+) rw-p 0+ 00:00 0\\s*");
 
-    private static final Pattern ANY = Pattern.compile("\\p{XDigit}+-\\p{XDigit}+ .*");
+    private static final Pattern ANY_MAPPING = Pattern.compile("\\p{XDigit}+-\\p{XDigit}+ .*");
 
     private static final Linker LINKER = Linker.nativeLinker();
     private static final MethodHandle SYSCALL =
@@ -78,56 +78,56 @@ final class HugePages {
      *
      * @param memoryMib of the guest
      */
-    static void collapse(ProcessId qemu, int memoryMib, BooleanSupplier isOver) {
+    static void collapse(ProcessId qemu, int memoryMib, BooleanSupplier shouldStop) {
         Thread.ofPlatform()
                 .daemon()
                 .name("huge-pages-" + qemu.pid())
-                .start(() -> collapse(qemu.pid(), memoryMib * MIB, isOver));
+                .start(() -> collapse(qemu.pid(), memoryMib * MIB, shouldStop));
     }
 
-    private static void collapse(long pid, long least, BooleanSupplier isOver) {
+    private static void collapse(long pid, long minBytes, BooleanSupplier shouldStop) {
         var proc = Path.of("/proc", Long.toString(pid));
         try {
-            if (Files.readString(SETTING).contains("[always]")) {
+            if (Files.readString(THP_SETTING).contains("[always]")) {
                 return;
             }
-            var left = List.<Range>of();
+            var pendingChunks = List.<Range>of();
             // QEMU makes room for it a moment later.
-            while (left.isEmpty()) {
-                if (isOver.getAsBoolean() || !Waiting.millis(LOOK_MILLIS)) {
+            while (pendingChunks.isEmpty()) {
+                if (shouldStop.getAsBoolean() || !Await.sleepMillis(POLL_MILLIS)) {
                     return;
                 }
-                left = steps(inSmallPages(Files.readAllLines(proc.resolve("smaps")), least));
+                pendingChunks = splitIntoChunks(findSmallPageRanges(Files.readAllLines(proc.resolve("smaps")), minBytes));
             }
-            collapse(pid, proc.resolve("mem"), left, isOver);
+            collapseChunks(pid, proc.resolve("mem"), pendingChunks, shouldStop);
         } catch (IOException e) {
             log.debug("Could not convert the memory of process {} to huge pages", pid, e);
         }
     }
 
-    private static void collapse(long pid, Path memory, List<Range> steps, BooleanSupplier isOver)
+    private static void collapseChunks(long pid, Path memory, List<Range> chunks, BooleanSupplier shouldStop)
             throws IOException {
-        try (var bytes = FileChannel.open(memory)) {
-            long process = call(PIDFD_OPEN, pid, 0, 0, 0, 0);
+        try (var memoryChannel = FileChannel.open(memory)) {
+            long pidfd = syscall(PIDFD_OPEN, pid, 0, 0, 0, 0);
             try {
-                var left = steps;
-                for (int tries = 0; tries < TRIES && !left.isEmpty(); tries++) {
-                    var failed = new ArrayList<Range>();
-                    for (var step : left) {
-                        if (isOver.getAsBoolean()) {
+                var pendingChunks = chunks;
+                for (int attempt = 0; attempt < MAX_ATTEMPTS && !pendingChunks.isEmpty(); attempt++) {
+                    var failedChunks = new ArrayList<Range>();
+                    for (var chunk : pendingChunks) {
+                        if (shouldStop.getAsBoolean()) {
                             return;
                         }
-                        touch(bytes, step);
-                        if (collapse(process, step.from(), step.to() - step.from()) < 0) {
-                            failed.add(step);
+                        touch(memoryChannel, chunk);
+                        if (collapse(pidfd, chunk.from(), chunk.to() - chunk.from()) < 0) {
+                            failedChunks.add(chunk);
                         }
                     }
-                    left = failed;
+                    pendingChunks = failedChunks;
                 }
                 log.debug(
-                        "All but {} memory ranges of process {} use huge pages", left.size(), pid);
+                        "All but {} memory ranges of process {} use huge pages", pendingChunks.size(), pid);
             } finally {
-                var _ = (int) CLOSE.invokeExact((int) process);
+                var _ = (int) CLOSE.invokeExact((int) pidfd);
             }
         } catch (IOException | RuntimeException | Error e) {
             throw e;
@@ -137,20 +137,20 @@ final class HugePages {
     }
 
     /** Linux collapses no page of which nothing was ever used. To read is enough. */
-    private static void touch(FileChannel memory, Range step) throws IOException {
-        for (long at = step.from(); at < step.to(); at += HUGE) {
-            memory.read(ByteBuffer.allocate(1), at);
+    private static void touch(FileChannel memory, Range chunk) throws IOException {
+        for (long address = chunk.from(); address < chunk.to(); address += HUGE_PAGE_BYTES) {
+            memory.read(ByteBuffer.allocate(1), address);
         }
     }
 
-    private static List<Range> steps(List<Range> ranges) {
-        var steps = new ArrayList<Range>();
+    private static List<Range> splitIntoChunks(List<Range> ranges) {
+        var chunks = new ArrayList<Range>();
         for (var range : ranges) {
-            for (long at = range.from(); at < range.to(); at += STEP) {
-                steps.add(new Range(at, Math.min(at + STEP, range.to())));
+            for (long address = range.from(); address < range.to(); address += CHUNK_BYTES) {
+                chunks.add(new Range(address, Math.min(address + CHUNK_BYTES, range.to())));
             }
         }
-        return steps;
+        return chunks;
     }
 
     /**
@@ -158,39 +158,39 @@ final class HugePages {
      *
      * @param smaps lines, as in proc_pid_smaps(5)
      */
-    static List<Range> inSmallPages(List<String> smaps, long least) {
-        var found = new ArrayList<Range>();
+    static List<Range> findSmallPageRanges(List<String> smaps, long minBytes) {
+        var ranges = new ArrayList<Range>();
         var range = Optional.<Range>empty();
         for (var line : smaps) {
-            if (ANY.matcher(line).matches()) {
-                range = anonymous(line).filter(one -> one.to() - one.from() >= least);
+            if (ANY_MAPPING.matcher(line).matches()) {
+                range = parseAnonymousMapping(line).filter(mapping -> mapping.to() - mapping.from() >= minBytes);
             } else if (line.startsWith("VmFlags:") && !line.contains(" hg")) {
-                range.ifPresent(found::add);
+                range.ifPresent(ranges::add);
             }
         }
-        return found;
+        return ranges;
     }
 
-    private static Optional<Range> anonymous(String line) {
-        var numbers = ANONYMOUS.matcher(line);
-        return numbers.matches()
+    private static Optional<Range> parseAnonymousMapping(String line) {
+        var matcher = ANONYMOUS_MAPPING.matcher(line);
+        return matcher.matches()
                 ? Optional.of(
                         new Range(
-                                Long.parseUnsignedLong(numbers.group(1), 16),
-                                Long.parseUnsignedLong(numbers.group(2), 16)))
+                                Long.parseUnsignedLong(matcher.group(1), 16),
+                                Long.parseUnsignedLong(matcher.group(2), 16)))
                 : Optional.empty();
     }
 
-    private static long collapse(long process, long at, long length) throws Throwable {
+    private static long collapse(long pidfd, long address, long length) throws Throwable {
         try (var arena = Arena.ofConfined()) {
             var range = arena.allocate(ValueLayout.JAVA_LONG, 2);
-            range.setAtIndex(ValueLayout.JAVA_LONG, 0, at);
+            range.setAtIndex(ValueLayout.JAVA_LONG, 0, address);
             range.setAtIndex(ValueLayout.JAVA_LONG, 1, length);
-            return call(PROCESS_MADVISE, process, range.address(), 1, MADV_COLLAPSE, 0);
+            return syscall(PROCESS_MADVISE, pidfd, range.address(), 1, MADV_COLLAPSE, 0);
         }
     }
 
-    private static long call(long number, long a, long b, long c, long d, long e) throws Throwable {
-        return (long) SYSCALL.invokeExact(number, a, b, c, d, e);
+    private static long syscall(long number, long arg1, long arg2, long arg3, long arg4, long arg5) throws Throwable {
+        return (long) SYSCALL.invokeExact(number, arg1, arg2, arg3, arg4, arg5);
     }
 }

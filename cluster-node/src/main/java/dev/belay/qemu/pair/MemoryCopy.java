@@ -3,7 +3,7 @@ package dev.belay.qemu.pair;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.PairAddress;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.replica.HypervisorException;
 import java.time.Duration;
@@ -12,69 +12,69 @@ import java.util.Set;
 /** A running guest's memory goes to the other server. Blocks. */
 final class MemoryCopy {
     /** Of the last copy, for which the guest is paused. */
-    private static final int SHORTEST_MILLIS = 20;
+    private static final int MIN_DOWNTIME_MILLIS = 20;
 
-    private static final int LONGEST_MILLIS = 2_000;
-    private static final double GROWTH = 1.25;
+    private static final int MAX_DOWNTIME_MILLIS = 2_000;
+    private static final double DOWNTIME_GROWTH_FACTOR = 1.25;
 
-    private static final Set<String> FAILED = Set.of("failed", "cancelled", "completed", "none");
+    private static final Set<String> TERMINAL_STATUSES = Set.of("failed", "cancelled", "completed", "none");
 
     private final PairQmp qmp;
-    private final PairAddress at;
-    private final String kind;
+    private final PairAddress peerAddress;
+    private final String extraCapability;
 
     /**
-     * @param kind the capability of QEMU's migration that it needs besides
+     * @param extraCapability the capability of QEMU's migration that it needs besides
      */
-    MemoryCopy(PairQmp qmp, PairAddress at, String kind) {
+    MemoryCopy(PairQmp qmp, PairAddress peerAddress, String extraCapability) {
         this.qmp = qmp;
-        this.at = at;
-        this.kind = kind;
+        this.peerAddress = peerAddress;
+        this.extraCapability = extraCapability;
     }
 
     /**
      * Ends with the guest paused for the last step.
      *
      * @param parameters of the migration besides its own
-     * @param check fails when it is to be given up
+     * @param checkAborted fails when it is to be given up
      */
-    void run(ObjectNode parameters, RaiseProgress told, Runnable check) {
-        qmp.capabilities(true, "return-path", "pause-before-switchover", kind);
+    void run(ObjectNode parameters, SyncProgressTracker progress, Runnable checkAborted) {
+        qmp.setMigrationCapabilities(true, "return-path", "pause-before-switchover", extraCapability);
         qmp.run(
                 "migrate-set-parameters",
-                parameters.put("max-bandwidth", 0).put("downtime-limit", pause(0)));
+                parameters.put("max-bandwidth", 0).put("downtime-limit", downtimeLimitMillis(0)));
         qmp.run(
                 "migrate",
                 QmpClient.arguments()
-                        .put("uri", PairCommand.migrationUri(at.host(), at.migration())));
+                        .put("uri", PairCommand.migrationUri(peerAddress.host(), peerAddress.migrationPort())));
         var passes = 1;
         while (true) {
-            check.run();
-            var now = qmp.run("query-migrate");
-            var status = now.path("status").asText();
+            checkAborted.run();
+            var migration = qmp.run("query-migrate");
+            var status = migration.path("status").asText();
             if (status.equals("pre-switchover")) {
-                told.at(100);
+                progress.reportPercent(100);
                 return;
             }
-            failWhenOver(status, now);
-            var ram = now.path("ram");
-            told.at(
-                    RaiseProgress.percent(
+            throwIfEnded(status, migration);
+            var ram = migration.path("ram");
+            progress.reportPercent(
+                    SyncProgressTracker.percent(
                             ram.path("total").asLong() - ram.path("remaining").asLong(),
                             ram.path("total").asLong()));
             // Pages without a bit in them are told, not sent.
-            told.expect(
+            progress.recordProgress(
                     ram.path("normal-bytes").asLong()
                             + ram.path("duplicate").asLong() * ram.path("page-size").asLong(),
                     ram.path("remaining").asLong());
-            var seen = ram.path("dirty-sync-count").asInt();
-            if (seen > passes) {
-                passes = seen;
+            var reportedPasses = ram.path("dirty-sync-count").asInt();
+            if (reportedPasses > passes) {
+                passes = reportedPasses;
                 qmp.run(
                         "migrate-set-parameters",
-                        QmpClient.arguments().put("downtime-limit", pause(passes)));
+                        QmpClient.arguments().put("downtime-limit", downtimeLimitMillis(passes)));
             }
-            Waiting.millis(4);
+            Await.sleepMillis(4);
         }
     }
 
@@ -82,8 +82,8 @@ final class MemoryCopy {
      * For how many ms the guest may be paused after so many passes over its memory: the longer, the
      * more it writes while that is sent.
      */
-    static int pause(int passes) {
-        return (int) Math.min(LONGEST_MILLIS, SHORTEST_MILLIS * Math.pow(GROWTH, passes));
+    static int downtimeLimitMillis(int passes) {
+        return (int) Math.min(MAX_DOWNTIME_MILLIS, MIN_DOWNTIME_MILLIS * Math.pow(DOWNTIME_GROWTH_FACTOR, passes));
     }
 
     /**
@@ -91,28 +91,28 @@ final class MemoryCopy {
      *
      * @return false: not within the limit
      */
-    boolean finish(String wanted, Duration limit, Runnable check) {
+    boolean finish(String expectedStatus, Duration timeout, Runnable checkAborted) {
         qmp.run("migrate-continue", QmpClient.arguments().put("state", "pre-switchover"));
-        return Waiting.until(
-                limit,
+        return Await.until(
+                timeout,
                 () -> {
-                    check.run();
-                    var now = qmp.run("query-migrate");
-                    var status = now.path("status").asText();
-                    if (!status.equals(wanted)) {
-                        failWhenOver(status, now);
+                    checkAborted.run();
+                    var migration = qmp.run("query-migrate");
+                    var status = migration.path("status").asText();
+                    if (!status.equals(expectedStatus)) {
+                        throwIfEnded(status, migration);
                     }
-                    return status.equals(wanted);
+                    return status.equals(expectedStatus);
                 });
     }
 
-    private static void failWhenOver(String status, JsonNode now) {
-        if (FAILED.contains(status)) {
+    private static void throwIfEnded(String status, JsonNode migration) {
+        if (TERMINAL_STATUSES.contains(status)) {
             throw new HypervisorException(
                     "the memory copy ended with status '"
                             + status
                             + "': "
-                            + now.path("error-desc").asText("no reason given"),
+                            + migration.path("error-desc").asText("no reason given"),
                     true);
         }
     }

@@ -1,10 +1,10 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.decision.CopyStage;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.QemuImg;
-import dev.belay.qemu.host.Laps;
+import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Replica;
@@ -13,24 +13,24 @@ import java.util.List;
 
 /**
  * The steps by which a running VM gets to another server, at the first one. At the end of them its
- * guest is paused on both; {@link ColoPrimary#leave} has it run on here, from any of them. Blocks.
+ * guest is paused on both; {@link PrimaryDetacher#detach} has it run on here, from any of them. Blocks.
  */
 public final class MigrationSource {
     /** The other server cannot reach these, or not while they are used here. */
-    private final List<Integer> copied;
+    private final List<Integer> disksToCopy;
 
     /** Its guest must not be paused for somebody who cannot say who goes on. */
-    private final Runnable checkAsked;
+    private final Runnable checkCoordinatorContact;
 
     private final QemuSettings settings;
     private final PairQmp qmp;
     private final PairState state;
     private final Runnable checkAborted;
-    private final RaiseNews news;
+    private final SyncContext context;
     private final long memoryBytes;
-    private final DiskCopies copies;
-    private final FlashWatch flash;
-    private final boolean isAdopted;
+    private final DiskSyncJobs diskSync;
+    private final FlashWriteDetector flashDetector;
+    private final boolean isLibvirtVm;
 
     public MigrationSource(
             QemuSettings settings,
@@ -38,80 +38,80 @@ public final class MigrationSource {
             PairQmp qmp,
             PairState state,
             Runnable checkAborted,
-            Runnable checkAsked,
-            RaiseNews news) {
-        this.checkAsked = checkAsked;
+            Runnable checkCoordinatorContact,
+            SyncContext context) {
+        this.checkCoordinatorContact = checkCoordinatorContact;
         this.settings = settings;
         this.qmp = qmp;
         this.state = state;
         this.checkAborted = checkAborted;
-        this.news = news;
+        this.context = context;
         var manifest = replica.manifest();
         this.memoryBytes = manifest.spec().memoryMiB() * QemuImg.MIB;
-        this.isAdopted = manifest.spec().adopted().isPresent();
-        this.flash = new FlashWatch(qmp, manifest.spec());
-        var target = state.partner().epoch();
+        this.isLibvirtVm = manifest.spec().adopted().isPresent();
+        this.flashDetector = new FlashWriteDetector(qmp, manifest.spec());
+        var targetEpoch = state.peer().epoch();
         // What it borrows is there already.
-        copied =
+        disksToCopy =
                 state.stage() == PairState.Stage.BORROWING
                         ? List.of()
-                        : DiskFiles.copied(manifest.spec());
-        copies =
-                new DiskCopies(
+                        : DiskFiles.copiedOnMigrationIndexes(manifest.spec());
+        diskSync =
+                new DiskSyncJobs(
                         settings,
                         manifest,
                         qmp,
-                        target,
-                        copied,
-                        k -> PairCommand.remote(k, target),
-                        (k, node) -> PairCommand.mirrorNode(node, manifest, k, target, state.at()));
+                        targetEpoch,
+                        disksToCopy,
+                        diskIndex -> PairCommand.remoteNodeName(diskIndex, targetEpoch),
+                        (diskIndex, node) -> PairCommand.mirrorNode(node, manifest, diskIndex, targetEpoch, state.address()));
     }
 
     public List<Timing> run() {
-        var laps = new Laps();
-        if (!copied.isEmpty()) {
-            var told = told(0, 50);
-            copies.begin(state.at(), told, checkAborted);
-            laps.lap(copies.await(told, checkAborted));
+        var laps = new LapTimer();
+        if (!disksToCopy.isEmpty()) {
+            var progress = progressBetween(0, 50);
+            diskSync.start(state.address(), progress, checkAborted);
+            laps.lap(diskSync.awaitReady(progress, checkAborted));
         }
-        if (isAdopted) {
+        if (isLibvirtVm) {
             new ResumeGuard(qmp).add();
         }
-        flash.begin();
+        flashDetector.start();
         // Else a guest that writes faster than its memory is sent would never leave.
-        var memory = new MemoryCopy(qmp, state.at(), "auto-converge");
-        memory.run(
+        var memoryCopy = new MemoryCopy(qmp, state.address(), "auto-converge");
+        memoryCopy.run(
                 QmpClient.arguments(),
-                copied.isEmpty() ? told(0, 100) : told(50, 100),
-                this::check);
+                disksToCopy.isEmpty() ? progressBetween(0, 100) : progressBetween(50, 100),
+                this::checkHealthy);
         laps.lap("copied the memory");
-        flash.refuseIfWritten();
-        checkAsked.run();
-        copies.finish();
-        if (!memory.finish("completed", settings.pairs().join(), checkAborted)) {
+        flashDetector.throwIfWritten();
+        checkCoordinatorContact.run();
+        diskSync.finish();
+        if (!memoryCopy.finish("completed", settings.pairs().joinTimeout(), checkAborted)) {
             throw new HypervisorException(
                     "the transfer to the other server did not finish within "
-                            + settings.pairs().join().toMillis()
+                            + settings.pairs().joinTimeout().toMillis()
                             + " ms; QEMU reports '"
-                            + qmp.migration()
+                            + qmp.migrationStatus()
                             + "'",
                     true);
         }
         laps.lap("paused the guest and sent the remaining state");
-        return laps.all();
+        return laps.timings();
     }
 
-    private void check() {
+    private void checkHealthy() {
         checkAborted.run();
-        copies.check();
+        diskSync.check();
     }
 
     /** Progress of a part that goes from one percentage to the other. */
-    private RaiseProgress told(int from, int to) {
-        return new RaiseProgress(
-                CopyStage.MIGRATION,
-                settings.pairs().stall(),
-                news.to((stage, percent) -> news.at(stage, from + percent * (to - from) / 100)),
-                to < 100 ? memoryBytes : 0);
+    private SyncProgressTracker progressBetween(int fromPercent, int toPercent) {
+        return new SyncProgressTracker(
+                SyncStage.MIGRATION,
+                settings.pairs().stallTimeout(),
+                context.withProgressListener((stage, percent) -> context.reportProgress(stage, fromPercent + percent * (toPercent - fromPercent) / 100)),
+                toPercent < 100 ? memoryBytes : 0);
     }
 }

@@ -2,9 +2,9 @@ package dev.belay.qemu.pair;
 
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.PairAddress;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.disk.DiskFiles;
-import dev.belay.qemu.host.Laps;
+import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
@@ -17,10 +17,10 @@ import java.util.List;
 
 /** A server that gets a running VM from another one and goes on with it. Blocks. */
 public final class MigrationTarget {
-    private static final Duration ARRIVED_LIMIT = Duration.ofSeconds(2);
+    private static final Duration ARRIVAL_TIMEOUT = Duration.ofSeconds(2);
 
     /** The first server's end gives its disks free; a storage that waits for it takes longer. */
-    private static final Duration FREE_LIMIT = Duration.ofMinutes(2);
+    private static final Duration DISK_LOCK_TIMEOUT = Duration.ofMinutes(2);
 
     private final QemuSettings settings;
     private final Replica replica;
@@ -37,79 +37,79 @@ public final class MigrationTarget {
         if (replica.manifest().spec().adopted().isPresent()) {
             new ResumeGuard(qmp).addToTarget();
         }
-        qmp.capabilities(true, "return-path");
+        qmp.setMigrationCapabilities(true, "return-path");
         qmp.run(
                 "migrate-incoming",
                 QmpClient.arguments().put("uri", PairCommand.migrationUri(host, 0)));
         var port = qmp.run("query-migrate").path("socket-address").path(0).path("port");
-        return PairAddress.ofMigration(
+        return PairAddress.forMigration(
                 host, Integer.parseInt(port.asText()), replica.manifest().nbdPort());
     }
 
     /**
      * The journal has picked it. May be repeated after any failure in between.
      *
-     * @param openOutput lets out what its guest sends
+     * @param unblockOutput lets out what its guest sends
      */
-    public List<Timing> finish(Waiting.Step openOutput) throws IOException {
-        var laps = new Laps();
+    public List<Timing> finish(Await.Step unblockOutput) throws IOException {
+        var laps = new LapTimer();
         if (!hasArrived()) {
             throw new HypervisorException(
-                    replica.right()
+                    replica.runRight()
                             + " cannot resume because the migration is incomplete; QEMU reports '"
-                            + qmp.migration()
+                            + qmp.migrationStatus()
                             + "' and '"
                             + qmp.status()
                             + "'.",
                     true);
         }
-        openShared();
+        openSharedDisks();
         laps.lap("opened the shared disks");
-        new DiskFiles(settings).inUse(replica.right());
-        replica.joinBridges();
-        openOutput.take();
+        new DiskFiles(settings).markInUse(replica.runRight());
+        replica.attachTapsToBridges();
+        unblockOutput.run();
         if (replica.manifest().spec().adopted().isPresent()) {
             new ResumeGuard(qmp).removeFromTarget();
         }
         qmp.run("cont");
         laps.lap("unblocked network output and resumed the guest");
         Takeover.announce(qmp, replica.manifest().spec().nics().size());
-        qmp.capabilities(false, "return-path");
-        return laps.all();
+        qmp.setMigrationCapabilities(false, "return-path");
+        return laps.timings();
     }
 
     /** All of its guest is here, paused until it is told to go on; or it goes on already. */
     public boolean hasArrived() {
-        return Waiting.until(ARRIVED_LIMIT, () -> !qmp.status().equals("inmigrate"));
+        return Await.until(ARRIVAL_TIMEOUT, () -> !qmp.status().equals("inmigrate"));
     }
 
-    private void openShared() {
+    private void openSharedDisks() {
         var spec = replica.manifest().spec();
-        var epoch = replica.right().epoch();
+        var epoch = replica.runRight().epoch();
         var nodes = qmp.nodes().keySet();
-        var left =
-                DiskFiles.openedLast(spec).stream()
-                        .filter(k -> nodes.contains(PairCommand.standIn(k, epoch)))
+        var placeholderDisks =
+                DiskFiles.openedAfterMigrationIndexes(spec).stream()
+                        .filter(diskIndex -> nodes.contains(PairCommand.placeholderNodeName(diskIndex, epoch)))
                         .toList();
-        if (left.isEmpty()) {
+        if (placeholderDisks.isEmpty()) {
             return;
         }
         var storage = new StorageDaemon(settings, replica.storageQmp());
-        var unopened =
-                left.stream().filter(k -> !nodes.contains(QemuCommand.leg(k, epoch))).toList();
-        storage.serveWhenFree(
-                replica.right(), spec, new DiskFiles(settings), unopened, FREE_LIMIT, () -> {});
-        storage.handOver(replica.right(), spec, unopened);
-        for (var k : left) {
-            var leg = QemuCommand.leg(k, epoch);
-            if (!nodes.contains(leg)) {
+        var unopenedDisks =
+                placeholderDisks.stream().filter(diskIndex -> !nodes.contains(QemuCommand.localCopyName(diskIndex, epoch))).toList();
+        storage.serveWhenUnlocked(
+                replica.runRight(), spec, new DiskFiles(settings), unopenedDisks, DISK_LOCK_TIMEOUT, () -> {});
+        storage.handOverToQemu(replica.runRight(), spec, unopenedDisks);
+        for (var diskIndex : placeholderDisks) {
+            var localNode = QemuCommand.localCopyName(diskIndex, epoch);
+            if (!nodes.contains(localNode)) {
                 qmp.run(
                         "blockdev-add",
-                        QemuCommand.legNode(
-                                settings, epoch, spec, k, replica.manifest().nbdPort()));
+                        QemuCommand.localCopyNode(
+                                settings, epoch, spec, diskIndex, replica.manifest().nbdPort()));
             }
-            qmp.reopen(k, leg);
-            qmp.deleteNodes(PairCommand.standInNames(k, epoch));
+            qmp.reopen(diskIndex, localNode);
+            qmp.deleteNodes(PairCommand.placeholderNodeNames(diskIndex, epoch));
         }
     }
 }

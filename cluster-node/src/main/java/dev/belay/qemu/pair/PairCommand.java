@@ -6,7 +6,7 @@ import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.VmSpec;
-import dev.belay.qemu.disk.LegPaths;
+import dev.belay.qemu.disk.DiskCopyPaths;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Manifest;
@@ -38,119 +38,119 @@ import java.util.Map;
  */
 public final class PairCommand {
     /** Name under which the secondary's NBD server shows a disk. */
-    private static final String DOOR = "vd";
+    private static final String EXPORT_PREFIX = "vd";
 
     private PairCommand() {}
 
     // --- Names ---------------------------------------------------------------------------------
 
-    static String mirrorJob(int k, Epoch epoch) {
-        return "mirror" + k + "." + epoch;
+    static String mirrorJobId(int diskIndex, Epoch epoch) {
+        return "mirror" + diskIndex + "." + epoch;
     }
 
     /** The primary's way to the secondary's disk. */
-    public static String remote(int k, Epoch epoch) {
-        return "repn" + k + "." + epoch;
+    public static String remoteNodeName(int diskIndex, Epoch epoch) {
+        return "repn" + diskIndex + "." + epoch;
     }
 
     /** Its first way to a mirror's, by which that is filled. */
-    static String filling(int k, Epoch epoch) {
-        return "fill" + k + "." + epoch;
+    static String initialSyncNodeName(int diskIndex, Epoch epoch) {
+        return "fill" + diskIndex + "." + epoch;
     }
 
     /** Its second way, by which only what has changed is copied. */
-    static String changed(int k, Epoch epoch) {
-        return "chg" + k + "." + epoch;
+    static String resyncNodeName(int diskIndex, Epoch epoch) {
+        return "chg" + diskIndex + "." + epoch;
     }
 
     /** Has a block copied to the other server before the guest writes over it here. */
-    static String kept(int k, Epoch epoch) {
-        return "kept" + k + "." + epoch;
+    static String copyBeforeWriteNodeName(int diskIndex, Epoch epoch) {
+        return "kept" + diskIndex + "." + epoch;
     }
 
     /** Its way to a mirror's when its own are outdated. */
-    public static String lent(int k, Epoch epoch) {
-        return "lent" + k + "." + epoch;
+    public static String borrowedNodeName(int diskIndex, Epoch epoch) {
+        return "lent" + diskIndex + "." + epoch;
     }
 
     /** Under which a secondary's or mirror's server tells what its copy of a disk holds. */
-    static String sums(int k) {
-        return "sums" + k;
+    static String checksumExportName(int diskIndex) {
+        return "sums" + diskIndex;
     }
 
     /**
      * Notes where the other server's disks differed when they were compared, and what was written
      * since.
      */
-    static String differs(Epoch epoch) {
+    static String diffBitmapName(Epoch epoch) {
         return "differs." + epoch;
     }
 
     /** Nothing but a disk's size: writes to it fill a bitmap. */
-    static String scratch(int k, Epoch epoch) {
-        return "scr" + k + "." + epoch;
+    static String scratchNodeName(int diskIndex, Epoch epoch) {
+        return "scr" + diskIndex + "." + epoch;
     }
 
-    static String refillJob(int k, Epoch epoch) {
-        return "refill" + k + "." + epoch;
+    static String resyncJobId(int diskIndex, Epoch epoch) {
+        return "refill" + diskIndex + "." + epoch;
     }
 
     /**
      * Notes which blocks the peer of this epoch may lack. 0.2.0's "missed" omits unflushed writes,
      * so it is never used.
      */
-    public static String missed(Epoch epoch) {
+    public static String missedWritesBitmapName(Epoch epoch) {
         return "lacks." + epoch;
     }
 
     /** Whether a node leads from a primary to the other server's disks. */
-    static boolean leadsToDisks(String node, Epoch epoch) {
+    static boolean isPeerDiskNode(String node, Epoch epoch) {
         return node.matches("(repn|fill|chg|lent)\\d+\\." + epoch);
     }
 
     /** The primary's second way to its own leg: a quorum does not share the first with vd. */
-    public static String own(int k, Epoch epoch) {
-        return "own" + k + "." + epoch;
+    public static String localNodeName(int diskIndex, Epoch epoch) {
+        return "own" + diskIndex + "." + epoch;
     }
 
-    static String replication(int k, Epoch epoch) {
-        return "rep" + k + "." + epoch;
+    static String replicationNodeName(int diskIndex, Epoch epoch) {
+        return "rep" + diskIndex + "." + epoch;
     }
 
-    public static String quorum(int k, Epoch epoch) {
-        return "qc" + k + "." + epoch;
+    public static String quorumNodeName(int diskIndex, Epoch epoch) {
+        return "qc" + diskIndex + "." + epoch;
     }
 
     /** Stands in a quorum for a child that is gone. */
-    public static String standIn(int k, Epoch epoch) {
-        return "gap" + k + "." + epoch;
+    public static String placeholderNodeName(int diskIndex, Epoch epoch) {
+        return "gap" + diskIndex + "." + epoch;
     }
 
     /** That and what is below it, in the order in which they can be deleted. */
-    static List<String> standInNames(int k, Epoch epoch) {
-        return List.of(standIn(k, epoch), nothing(k, epoch));
+    static List<String> placeholderNodeNames(int diskIndex, Epoch epoch) {
+        return List.of(placeholderNodeName(diskIndex, epoch), nullNodeName(diskIndex, epoch));
     }
 
-    private static String nothing(int k, Epoch epoch) {
-        return "gapn" + k + "." + epoch;
+    private static String nullNodeName(int diskIndex, Epoch epoch) {
+        return "gapn" + diskIndex + "." + epoch;
     }
 
     /** Every node that a primary has for its pair, in the order in which they can be deleted. */
-    static List<String> primaryNodes(int k, Epoch epoch) {
+    static List<String> primaryNodeNames(int diskIndex, Epoch epoch) {
         return List.of(
-                quorum(k, epoch),
-                replication(k, epoch),
-                remote(k, epoch),
-                filling(k, epoch),
-                changed(k, epoch),
-                own(k, epoch),
-                standIn(k, epoch),
-                nothing(k, epoch),
-                scratch(k, epoch));
+                quorumNodeName(diskIndex, epoch),
+                replicationNodeName(diskIndex, epoch),
+                remoteNodeName(diskIndex, epoch),
+                initialSyncNodeName(diskIndex, epoch),
+                resyncNodeName(diskIndex, epoch),
+                localNodeName(diskIndex, epoch),
+                placeholderNodeName(diskIndex, epoch),
+                nullNodeName(diskIndex, epoch),
+                scratchNodeName(diskIndex, epoch));
     }
 
-    static String door(int k) {
-        return DOOR + k;
+    static String secondaryExportName(int diskIndex) {
+        return EXPORT_PREFIX + diskIndex;
     }
 
     /** Where QEMU sends a guest's memory, or waits for it. */
@@ -164,16 +164,16 @@ public final class PairCommand {
     }
 
     /** A secondary's way to its leg, through which its primary writes too. */
-    static String parent(int k) {
-        return "parent" + k;
+    static String parentNodeName(int diskIndex) {
+        return "parent" + diskIndex;
     }
 
-    static List<String> secondaryNodes(int k) {
-        return List.of("colo" + k, "childs" + k, "active" + k, "hidden" + k, parent(k), sums(k));
+    static List<String> secondaryNodeNames(int diskIndex) {
+        return List.of("colo" + diskIndex, "childs" + diskIndex, "active" + diskIndex, "hidden" + diskIndex, parentNodeName(diskIndex), checksumExportName(diskIndex));
     }
 
     /** A primary's ends of a card's connections to the secondary. */
-    static List<String> outerChardevs(int nic) {
+    static List<String> peerChardevs(int nic) {
         return List.of("mirror0-" + nic, "compare1-" + nic);
     }
 
@@ -195,7 +195,7 @@ public final class PairCommand {
     }
 
     /** Stays in a secondary that took over, for the sequence numbers of its live connections. */
-    static String rewriter(int nic) {
+    static String rewriterId(int nic) {
         return "rew0-" + nic;
     }
 
@@ -212,171 +212,171 @@ public final class PairCommand {
     /**
      * The same machine as that of a VM that runs on another server, to go on with it.
      *
-     * @param elsewhere sizes in bytes of the disks, by their numbers, that QEMU cannot open yet
+     * @param placeholderSizes sizes in bytes of the disks, by their numbers, that QEMU cannot open yet
      */
-    public static List<String> target(
+    public static List<String> migrationTargetArgs(
             QemuSettings settings,
             String machine,
             Manifest manifest,
             ReplicaFiles files,
-            Map<Integer, Long> elsewhere) {
+            Map<Integer, Long> placeholderSizes) {
         var spec = manifest.spec();
         // Like any other it is continued by a command, here when the journal has picked it.
-        var line =
-                QemuCommand.system(
+        var args =
+                QemuCommand.qemuArgs(
                         settings,
                         machine,
                         spec,
                         files,
                         manifest.taps(),
-                        k -> diskNodes(settings, manifest, elsewhere, k));
-        line.addAll(List.of("-incoming", "defer"));
-        return line;
+                        diskIndex -> diskNodeArgs(settings, manifest, placeholderSizes, diskIndex));
+        args.addAll(List.of("-incoming", "defer"));
+        return args;
     }
 
     /** The block nodes of a disk, which is a placeholder while another server has it open. */
-    public static List<String> diskNodes(
-            QemuSettings settings, Manifest manifest, Map<Integer, Long> elsewhere, int k) {
-        var size = elsewhere.get(k);
-        var epoch = manifest.right().epoch();
+    public static List<String> diskNodeArgs(
+            QemuSettings settings, Manifest manifest, Map<Integer, Long> placeholderSizes, int diskIndex) {
+        var size = placeholderSizes.get(diskIndex);
+        var epoch = manifest.runRight().epoch();
         return size == null
-                ? QemuCommand.onLeg(settings, epoch, manifest.spec(), k, manifest.nbdPort())
-                : onStandIn(k, epoch, size);
+                ? QemuCommand.localDiskArgs(settings, epoch, manifest.spec(), diskIndex, manifest.nbdPort())
+                : placeholderArgs(diskIndex, epoch, size);
     }
 
-    private static List<String> onStandIn(int k, Epoch epoch, long size) {
+    private static List<String> placeholderArgs(int diskIndex, Epoch epoch, long size) {
         var nodes = new ArrayList<String>();
-        standInNodes(k, epoch, size).forEach(node -> nodes.addAll(node(node)));
-        nodes.addAll(QemuCommand.top(k, standIn(k, epoch)));
+        placeholderNodes(diskIndex, epoch, size).forEach(node -> nodes.addAll(blockdevArgs(node)));
+        nodes.addAll(QemuCommand.topNodeArgs(diskIndex, placeholderNodeName(diskIndex, epoch)));
         return nodes;
     }
 
     /** The same machine as the primary's; its disks and cards differ below what the guest sees. */
-    public static List<String> secondary(
+    public static List<String> secondaryArgs(
             QemuSettings settings, String machine, Manifest manifest, ReplicaFiles files) {
-        var legs = new LegPaths(settings);
+        var diskPaths = new DiskCopyPaths(settings);
         var spec = manifest.spec();
-        var epoch = manifest.right().epoch();
-        var line = QemuCommand.head(settings, machine, spec, files, List.of());
+        var epoch = manifest.runRight().epoch();
+        var args = QemuCommand.commonArgs(settings, machine, spec, files, List.of());
         for (var nic = 0; nic < spec.nics().size(); nic++) {
-            QemuCommand.nic(spec, nic, manifest.taps().get(nic), line);
+            QemuCommand.addNic(spec, nic, manifest.taps().get(nic), args);
         }
-        for (var k = 0; k < spec.disks().size(); k++) {
-            var disk = spec.disks().get(k);
+        for (var diskIndex = 0; diskIndex < spec.disks().size(); diskIndex++) {
+            var disk = spec.disks().get(diskIndex);
             var port = manifest.nbdPort();
-            line.addAll(QemuCommand.leg(settings, epoch, spec, k, port));
-            line.addAll(
-                    node(
-                            QemuCommand.nbd(
-                                    parent(k),
+            args.addAll(QemuCommand.localCopyArgs(settings, epoch, spec, diskIndex, port));
+            args.addAll(
+                    blockdevArgs(
+                            QemuCommand.nbdNode(
+                                    parentNodeName(diskIndex),
                                     settings.nbdAddress(),
                                     port,
-                                    QemuCommand.export(spec, k, epoch))));
+                                    QemuCommand.exportName(spec, diskIndex, epoch))));
             if (disk.isTpm()) {
                 // The node writes this disk at any time, which replication does not survive.
-                line.addAll(QemuCommand.top(k, QemuCommand.leg(k, epoch)));
+                args.addAll(QemuCommand.topNodeArgs(diskIndex, QemuCommand.localCopyName(diskIndex, epoch)));
                 continue;
             }
-            line.addAll(
-                    node(
-                            overlay(
+            args.addAll(
+                    blockdevArgs(
+                            overlayNode(
                                     files,
-                                    "hidden" + k,
-                                    legs.hidden(spec.name(), disk, epoch),
-                                    parent(k))));
-            line.addAll(
-                    node(
-                            overlay(
+                                    "hidden" + diskIndex,
+                                    diskPaths.hiddenOverlay(spec.name(), disk, epoch),
+                                    parentNodeName(diskIndex))));
+            args.addAll(
+                    blockdevArgs(
+                            overlayNode(
                                     files,
-                                    "active" + k,
-                                    legs.active(spec.name(), disk, epoch),
-                                    "hidden" + k)));
+                                    "active" + diskIndex,
+                                    diskPaths.activeOverlay(spec.name(), disk, epoch),
+                                    "hidden" + diskIndex)));
             // The name of the topmost node: with any other the first checkpoint fails silently.
-            line.addAll(
-                    node(
+            args.addAll(
+                    blockdevArgs(
                             QmpClient.arguments()
                                     .put("driver", "replication")
-                                    .put("node-name", "childs" + k)
+                                    .put("node-name", "childs" + diskIndex)
                                     .put("mode", "secondary")
-                                    .put("top-id", QemuCommand.vd(k))
-                                    .put("file", "active" + k)));
-            line.addAll(node(quorum("colo" + k, 1, List.of("childs" + k))));
-            line.addAll(QemuCommand.top(k, "colo" + k));
-            line.addAll(QemuCommand.device(spec, k));
+                                    .put("top-id", QemuCommand.topNodeName(diskIndex))
+                                    .put("file", "active" + diskIndex)));
+            args.addAll(blockdevArgs(newQuorumNode("colo" + diskIndex, 1, List.of("childs" + diskIndex))));
+            args.addAll(QemuCommand.topNodeArgs(diskIndex, "colo" + diskIndex));
+            args.addAll(QemuCommand.diskDeviceArgs(spec, diskIndex));
         }
         for (var nic = 0; nic < spec.nics().size(); nic++) {
-            line.addAll(filters(settings.nbdAddress(), nic));
+            args.addAll(secondaryFilterArgs(settings.nbdAddress(), nic));
         }
-        line.addAll(List.of("-incoming", "defer"));
-        return line;
+        args.addAll(List.of("-incoming", "defer"));
+        return args;
     }
 
-    private static List<String> node(ObjectNode node) {
+    private static List<String> blockdevArgs(ObjectNode node) {
         return List.of("-blockdev", node.toString());
     }
 
-    private static ObjectNode overlay(ReplicaFiles files, String name, Path file, String below) {
+    private static ObjectNode overlayNode(ReplicaFiles files, String name, Path file, String backingNode) {
         var node = QmpClient.arguments().put("driver", "qcow2").put("node-name", name);
         node.set("file", UnflushedOverlays.fileNode(files, name, file));
-        return node.put("backing", below);
+        return node.put("backing", backingNode);
     }
 
-    private static List<String> filters(String host, int nic) {
-        var listen = ",host=" + QemuCommand.option(host) + ",port=0,server=on,wait=off";
-        var filter = ",id=%s-" + nic + ",netdev=hn" + nic + ",queue=%s,vnet_hdr_support=on%s";
+    private static List<String> secondaryFilterArgs(String host, int nic) {
+        var listenOptions = ",host=" + QemuCommand.escapeOption(host) + ",port=0,server=on,wait=off";
+        var filterOptions = ",id=%s-" + nic + ",netdev=hn" + nic + ",queue=%s,vnet_hdr_support=on%s";
         return List.of(
                 "-chardev",
-                "socket,id=red0-" + nic + listen,
+                "socket,id=red0-" + nic + listenOptions,
                 "-chardev",
-                "socket,id=red1-" + nic + listen,
+                "socket,id=red1-" + nic + listenOptions,
                 "-object",
-                "filter-redirector" + filter.formatted("f1", "tx", ",indev=red0-" + nic),
+                "filter-redirector" + filterOptions.formatted("f1", "tx", ",indev=red0-" + nic),
                 "-object",
-                "filter-redirector" + filter.formatted("f2", "rx", ",outdev=red1-" + nic),
+                "filter-redirector" + filterOptions.formatted("f2", "rx", ",outdev=red1-" + nic),
                 "-object",
-                "filter-rewriter" + filter.formatted("rew0", "all", ""));
+                "filter-rewriter" + filterOptions.formatted("rew0", "all", ""));
     }
 
     // --- The primary's nodes -------------------------------------------------------------------
 
-    static ObjectNode remoteNode(String node, int k, PairAddress at) {
-        return QemuCommand.nbd(node, at.host(), at.disks(), door(k));
+    static ObjectNode remoteNode(String node, int diskIndex, PairAddress peerAddress) {
+        return QemuCommand.nbdNode(node, peerAddress.host(), peerAddress.nbdPort(), secondaryExportName(diskIndex));
     }
 
     /** To a mirror, whose storage daemon is reached itself: no guest reads it meanwhile. */
     static ObjectNode mirrorNode(
-            String node, Manifest primary, int k, Epoch epoch, PairAddress at) {
-        return QemuCommand.nbd(
-                node, at.host(), at.disks(), QemuCommand.export(primary.spec(), k, epoch));
+            String node, Manifest primary, int diskIndex, Epoch epoch, PairAddress peerAddress) {
+        return QemuCommand.nbdNode(
+                node, peerAddress.host(), peerAddress.nbdPort(), QemuCommand.exportName(primary.spec(), diskIndex, epoch));
     }
 
-    static ObjectNode ownNode(QemuSettings settings, Manifest primary, int k, Epoch epoch) {
+    static ObjectNode localNode(QemuSettings settings, Manifest primary, int diskIndex, Epoch epoch) {
         return QemuCommand.localNode(
-                own(k, epoch),
+                localNodeName(diskIndex, epoch),
                 settings,
-                primary.right().epoch(),
+                primary.runRight().epoch(),
                 primary.spec(),
-                k,
+                diskIndex,
                 primary.nbdPort());
     }
 
-    static ObjectNode replicationNode(int k, Epoch epoch) {
+    static ObjectNode replicationNode(int diskIndex, Epoch epoch) {
         return QmpClient.arguments()
                 .put("driver", "replication")
-                .put("node-name", replication(k, epoch))
+                .put("node-name", replicationNodeName(diskIndex, epoch))
                 .put("mode", "primary")
-                .put("file", remote(k, epoch));
+                .put("file", remoteNodeName(diskIndex, epoch));
     }
 
     /**
      * Both must have a write before the guest hears of it. With one of two it would go on alone
      * before anybody has decided that it may.
      */
-    public static ObjectNode quorumNode(int k, Epoch epoch, String other) {
-        return quorum(quorum(k, epoch), 2, List.of(own(k, epoch), other)).put("discard", "unmap");
+    public static ObjectNode quorumNode(int diskIndex, Epoch epoch, String peerNode) {
+        return newQuorumNode(quorumNodeName(diskIndex, epoch), 2, List.of(localNodeName(diskIndex, epoch), peerNode)).put("discard", "unmap");
     }
 
-    private static ObjectNode quorum(String name, int threshold, List<String> children) {
+    private static ObjectNode newQuorumNode(String name, int threshold, List<String> children) {
         var node =
                 QmpClient.arguments()
                         .put("driver", "quorum")
@@ -393,29 +393,29 @@ public final class PairCommand {
      * acknowledged that the first child alone has, and that no bitmap knows of yet. The guest is
      * paused by such a write, which is kept.
      */
-    public static List<ObjectNode> standInNodes(int k, Epoch epoch, long size) {
-        var refusing =
+    public static List<ObjectNode> placeholderNodes(int diskIndex, Epoch epoch, long size) {
+        var failingNode =
                 QmpClient.arguments()
                         .put("driver", "blkdebug")
-                        .put("node-name", standIn(k, epoch))
-                        .put("image", nothing(k, epoch));
-        var errors = refusing.putArray("inject-error");
+                        .put("node-name", placeholderNodeName(diskIndex, epoch))
+                        .put("image", nullNodeName(diskIndex, epoch));
+        var errors = failingNode.putArray("inject-error");
         for (var iotype : List.of("read", "write", "write-zeroes", "discard")) {
             errors.addObject().put("event", "none").put("iotype", iotype);
         }
         return List.of(
                 QmpClient.arguments()
                         .put("driver", "null-co")
-                        .put("node-name", nothing(k, epoch))
+                        .put("node-name", nullNodeName(diskIndex, epoch))
                         .put("size", size)
                         .put("read-zeroes", true),
-                refusing);
+                failingNode);
     }
 
     // --- What lockstep cannot do ---------------------------------------------------------------
 
     /** In sentences, why this spec cannot run at level SYSTEM. */
-    public static void illegal(VmSpec spec, List<String> problems) {
+    public static void validateForLockstep(VmSpec spec, List<String> problems) {
         for (DiskSpec disk : spec.disks()) {
             if (disk.kind() != DiskKind.MIRRORED) {
                 problems.add(

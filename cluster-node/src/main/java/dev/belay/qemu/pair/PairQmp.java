@@ -3,7 +3,7 @@ package dev.belay.qemu.pair;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.RunRight;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replica.QemuCommand;
@@ -25,70 +25,70 @@ import org.jspecify.annotations.Nullable;
 
 /** The QMP that pairs need: look what is there, and take it away. Blocks, never without a limit. */
 public final class PairQmp {
-    static final Duration LIMIT = Duration.ofSeconds(10);
+    static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(10);
 
     /**
      * QEMU stops reading its socket when eight commands wait, even what is out of band, so we never
      * send more than six ahead.
      */
-    private static final int MOST_ASKED = 6;
+    private static final int MAX_PENDING_COMMANDS = 6;
 
     /** More than a pair has connections that could go one after the other. */
-    private static final int MOST_LOOKS = 20;
+    private static final int MAX_YANK_ATTEMPTS = 20;
 
-    private final RunRight right;
+    private final RunRight runRight;
     private final Supplier<@Nullable QmpClient> client;
-    private final Duration limit;
+    private final Duration timeout;
 
     /**
      * @param client the replica's connection, which may change
      */
-    public PairQmp(RunRight right, Supplier<@Nullable QmpClient> client) {
-        this(right, client, LIMIT);
+    public PairQmp(RunRight runRight, Supplier<@Nullable QmpClient> client) {
+        this(runRight, client, DEFAULT_TIMEOUT);
     }
 
-    private PairQmp(RunRight right, Supplier<@Nullable QmpClient> client, Duration limit) {
-        this.right = right;
+    private PairQmp(RunRight runRight, Supplier<@Nullable QmpClient> client, Duration timeout) {
+        this.runRight = runRight;
         this.client = client;
-        this.limit = limit;
+        this.timeout = timeout;
     }
 
     /** The same, which waits so long where nothing else is said. */
-    PairQmp within(Duration newLimit) {
-        return new PairQmp(right, client, newLimit);
+    PairQmp withTimeout(Duration newTimeout) {
+        return new PairQmp(runRight, client, newTimeout);
     }
 
     QmpClient client() {
-        var now = client.get();
-        if (now == null) {
+        var connection = client.get();
+        if (connection == null) {
             throw QmpException.of(
                     QmpException.Kind.NOT_SENT,
                     "connect",
-                    "QEMU for " + right + " is not responding");
+                    "QEMU for " + runRight + " is not responding");
         }
-        return now;
+        return connection;
     }
 
-    private JsonNode run(String command, ObjectNode arguments, Duration patience) {
-        return Waiting.reply(client().execute(command, arguments, patience));
+    private JsonNode run(String command, ObjectNode arguments, Duration commandTimeout) {
+        return Await.result(client().execute(command, arguments, commandTimeout));
     }
 
     public JsonNode run(String command, ObjectNode arguments) {
-        return run(command, arguments, limit);
+        return run(command, arguments, timeout);
     }
 
     public JsonNode run(String command) {
         return run(command, QmpClient.arguments());
     }
 
-    JsonNode outOfBand(String command, ObjectNode arguments) {
-        return Waiting.reply(client().executeOutOfBand(command, arguments, LIMIT));
+    JsonNode runOutOfBand(String command, ObjectNode arguments) {
+        return Await.result(client().executeOutOfBand(command, arguments, DEFAULT_TIMEOUT));
     }
 
     /** What QEMU refuses is not there any more, or not yet. */
-    boolean tried(String command, ObjectNode arguments, Duration patience) {
+    boolean tryRun(String command, ObjectNode arguments, Duration commandTimeout) {
         try {
-            run(command, arguments, patience);
+            run(command, arguments, commandTimeout);
             return true;
         } catch (QmpException e) {
             if (e.kind() != QmpException.Kind.REFUSED) {
@@ -102,12 +102,12 @@ public final class PairQmp {
      * Cuts connections at once, even while QEMU's main loop waits for one of them. QEMU cuts none
      * if one of those named is gone meanwhile, so we look again then.
      */
-    public void yank(Predicate<JsonNode> which) {
-        for (int looks = 1; ; looks++) {
+    public void yank(Predicate<JsonNode> filter) {
+        for (int attempt = 1; ; attempt++) {
             var arguments = QmpClient.arguments();
             var instances = arguments.putArray("instances");
-            for (var instance : outOfBand("query-yank", QmpClient.arguments())) {
-                if (which.test(instance)) {
+            for (var instance : runOutOfBand("query-yank", QmpClient.arguments())) {
+                if (filter.test(instance)) {
                     instances.add(instance);
                 }
             }
@@ -115,10 +115,10 @@ public final class PairQmp {
                 return;
             }
             try {
-                outOfBand("yank", arguments);
+                runOutOfBand("yank", arguments);
                 return;
             } catch (QmpException e) {
-                if (!e.errorClass().equals("DeviceNotFound") || looks == MOST_LOOKS) {
+                if (!e.errorClass().equals("DeviceNotFound") || attempt == MAX_YANK_ATTEMPTS) {
                     throw e;
                 }
             }
@@ -135,7 +135,7 @@ public final class PairQmp {
         instances.addObject().put("type", "migration");
         chardevs.forEach(id -> instances.addObject().put("type", "chardev").put("id", id));
         try {
-            outOfBand("yank", arguments);
+            runOutOfBand("yank", arguments);
         } catch (QmpException e) {
             if (e.kind() != QmpException.Kind.REFUSED) {
                 throw e;
@@ -146,7 +146,7 @@ public final class PairQmp {
 
     /** Each block node's children: name of the child there, name of its node. */
     public Map<String, Map<String, String>> nodes() {
-        var found = new HashMap<String, Map<String, String>>();
+        var childrenByNode = new HashMap<String, Map<String, String>>();
         for (var node : run("query-named-block-nodes", QmpClient.arguments().put("flat", true))) {
             if (!node.has("children")) {
                 return nodesFromGraph();
@@ -155,59 +155,59 @@ public final class PairQmp {
             for (var child : node.path("children")) {
                 children.put(child.path("child").asText(), child.path("node-name").asText());
             }
-            found.put(node.path("node-name").asText(), children);
+            childrenByNode.put(node.path("node-name").asText(), children);
         }
-        return found;
+        return childrenByNode;
     }
 
     /** Before 10.1, only this command shows the children. libvirt may run such a QEMU. */
     private Map<String, Map<String, String>> nodesFromGraph() {
         var graph = run("x-debug-query-block-graph");
         var names = new HashMap<JsonNode, String>();
-        var found = new HashMap<String, Map<String, String>>();
+        var childrenByNode = new HashMap<String, Map<String, String>>();
         for (var node : graph.path("nodes")) {
             if (node.path("type").asText().equals("block-driver")) {
                 names.put(node.path("id"), node.path("name").asText());
-                found.put(node.path("name").asText(), new TreeMap<>());
+                childrenByNode.put(node.path("name").asText(), new TreeMap<>());
             }
         }
         for (var edge : graph.path("edges")) {
-            var children = found.get(names.get(edge.path("parent")));
+            var children = childrenByNode.get(names.get(edge.path("parent")));
             var child = names.get(edge.path("child"));
             if (children != null && child != null) {
                 children.put(edge.path("name").asText(), child);
             }
         }
-        return found;
+        return childrenByNode;
     }
 
-    boolean isAtLeast(int major, int minor) {
+    boolean isVersionAtLeast(int major, int minor) {
         var version = run("query-version").path("qemu");
-        int actual = version.path("major").asInt();
-        return actual > major || (actual == major && version.path("minor").asInt() >= minor);
+        int actualMajor = version.path("major").asInt();
+        return actualMajor > major || (actualMajor == major && version.path("minor").asInt() >= minor);
     }
 
     /**
      * Whether a secondary that took over has written the disk's overlays back, and its guest writes
      * into the leg from now on. QEMU lists no job for it; the graph is the only sign.
      */
-    public static boolean isWrittenBack(Map<String, Map<String, String>> nodes, int k) {
-        var chain = nodes.get("childs" + k);
-        return chain == null || List.copyOf(chain.values()).equals(List.of(PairCommand.parent(k)));
+    public static boolean areOverlaysMerged(Map<String, Map<String, String>> nodes, int diskIndex) {
+        var children = nodes.get("childs" + diskIndex);
+        return children == null || List.copyOf(children.values()).equals(List.of(PairCommand.parentNodeName(diskIndex)));
     }
 
     /**
      * Whether it does not write them back, or not any more, because that failed: meanwhile a node
      * of QEMU's own is above them.
      */
-    static boolean keepsOverlays(Map<String, Map<String, String>> nodes, int k) {
-        var chain = nodes.get("childs" + k);
-        return chain != null && ("active" + k).equals(chain.get("file"));
+    static boolean isOverlayMergeStopped(Map<String, Map<String, String>> nodes, int diskIndex) {
+        var children = nodes.get("childs" + diskIndex);
+        return children != null && ("active" + diskIndex).equals(children.get("file"));
     }
 
     public long size(String node) {
-        return node(node)
-                .map(found -> found.path("image").path("virtual-size").asLong())
+        return findNode(node)
+                .map(info -> info.path("image").path("virtual-size").asLong())
                 .orElseThrow(() ->
                         QmpException.of(
                                 QmpException.Kind.NOT_SENT,
@@ -215,10 +215,10 @@ public final class PairQmp {
                                 "no such block node: " + node));
     }
 
-    private Optional<JsonNode> node(String name) {
-        for (var one : run("query-named-block-nodes", QmpClient.arguments().put("flat", true))) {
-            if (one.path("node-name").asText().equals(name)) {
-                return Optional.of(one);
+    private Optional<JsonNode> findNode(String name) {
+        for (var info : run("query-named-block-nodes", QmpClient.arguments().put("flat", true))) {
+            if (info.path("node-name").asText().equals(name)) {
+                return Optional.of(info);
             }
         }
         return Optional.empty();
@@ -250,62 +250,62 @@ public final class PairQmp {
 
     /** The bytes that each of a node's bitmaps has marked. */
     public Map<String, Long> dirtyBytes(String node) {
-        var found = new LinkedHashMap<String, Long>();
-        node(node)
-                .ifPresent(one ->
-                        one.path("dirty-bitmaps")
-                                .forEach(map ->
-                                        found.put(
-                                                map.path("name").asText(),
-                                                map.path("count").asLong())));
-        return found;
+        var bytesByBitmap = new LinkedHashMap<String, Long>();
+        findNode(node)
+                .ifPresent(info ->
+                        info.path("dirty-bitmaps")
+                                .forEach(bitmap ->
+                                        bytesByBitmap.put(
+                                                bitmap.path("name").asText(),
+                                                bitmap.path("count").asLong())));
+        return bytesByBitmap;
     }
 
     void addBitmap(String node, String name) {
         if (!bitmaps(node).contains(name)) {
-            run("block-dirty-bitmap-add", bitmap(node, name));
+            run("block-dirty-bitmap-add", bitmapRef(node, name));
         }
     }
 
-    static ObjectNode bitmap(String node, String name) {
+    static ObjectNode bitmapRef(String node, String name) {
         return QmpClient.arguments().put("node", node).put("name", name);
     }
 
     /** Adds these bitmaps of one node to a bitmap of another, atomically. */
-    void mergeBitmaps(String from, List<String> names, String to, String target) {
-        var arguments = QmpClient.arguments().put("node", to).put("target", target);
+    void mergeBitmaps(String sourceNode, List<String> sourceBitmaps, String targetNode, String targetBitmap) {
+        var arguments = QmpClient.arguments().put("node", targetNode).put("target", targetBitmap);
         var sources = arguments.putArray("bitmaps");
-        names.forEach(name -> sources.add(bitmap(from, name)));
+        sourceBitmaps.forEach(name -> sources.add(bitmapRef(sourceNode, name)));
         run("block-dirty-bitmap-merge", arguments);
     }
 
     void deleteNodes(List<String> names) {
-        var present = nodes();
-        each("blockdev-del", "node-name", names.stream().filter(present::containsKey));
+        var existingNodes = nodes();
+        runForEach("blockdev-del", "node-name", names.stream().filter(existingNodes::containsKey));
     }
 
-    void reopen(int k, String below) {
-        all(Stream.of(reopened(k, below)));
+    void reopen(int diskIndex, String childNode) {
+        runAll(Stream.of(reopenCommand(diskIndex, childNode)));
     }
 
     /** Has the guest's disk stand on that node. */
-    static Command reopened(int k, String below) {
+    static Command reopenCommand(int diskIndex, String childNode) {
         var arguments = QmpClient.arguments();
         arguments
                 .putArray("options")
                 .addObject()
                 .put("driver", "raw")
-                .put("node-name", QemuCommand.vd(k))
+                .put("node-name", QemuCommand.topNodeName(diskIndex))
                 .put("discard", "unmap")
-                .put("file", below);
+                .put("file", childNode);
         return new Command("blockdev-reopen", arguments);
     }
 
     /** Where each leads. */
     public static Map<String, String> chardevs(JsonNode reply) {
-        var found = new HashMap<String, String>();
-        reply.forEach(one -> found.put(one.path("label").asText(), one.path("filename").asText()));
-        return found;
+        var filenames = new HashMap<String, String>();
+        reply.forEach(info -> filenames.put(info.path("label").asText(), info.path("filename").asText()));
+        return filenames;
     }
 
     public Map<String, String> chardevs() {
@@ -313,8 +313,8 @@ public final class PairQmp {
     }
 
     void removeChardevs(List<String> ids) {
-        var present = chardevs();
-        each("chardev-remove", "id", ids.stream().filter(present::containsKey));
+        var existingChardevs = chardevs();
+        runForEach("chardev-remove", "id", ids.stream().filter(existingChardevs::containsKey));
     }
 
     boolean hasObject(String id) {
@@ -333,18 +333,18 @@ public final class PairQmp {
     /** Those that are there, as mostly all are: only a refusal makes it look. */
     void removeObjects(List<String> ids) {
         try {
-            each("object-del", "id", ids.stream());
+            runForEach("object-del", "id", ids.stream());
         } catch (QmpException e) {
             if (e.kind() != QmpException.Kind.REFUSED) {
                 throw e;
             }
-            var present = objects();
-            each("object-del", "id", ids.stream().filter(present::contains));
+            var existingNames = objects();
+            runForEach("object-del", "id", ids.stream().filter(existingNames::contains));
         }
     }
 
-    private void each(String command, String key, Stream<String> names) {
-        all(names.map(name -> new Command(command, QmpClient.arguments().put(key, name))));
+    private void runForEach(String command, String key, Stream<String> names) {
+        runAll(names.map(name -> new Command(command, QmpClient.arguments().put(key, name))));
     }
 
     record Command(String name, ObjectNode arguments) {
@@ -357,28 +357,28 @@ public final class PairQmp {
      * In this order, but without waiting for one answer before the next is asked: what follows one
      * that fails is tried as well.
      */
-    List<JsonNode> all(Stream<Command> commands) {
+    List<JsonNode> runAll(Stream<Command> commands) {
         var connection = client();
-        var asked = new ArrayList<CompletionStage<JsonNode>>();
+        var replies = new ArrayList<CompletionStage<JsonNode>>();
         commands.forEach(command -> {
-            if (asked.size() >= MOST_ASKED) {
-                var earlier = asked.get(asked.size() - MOST_ASKED);
-                earlier.handle((_, _) -> true).toCompletableFuture().join();
+            if (replies.size() >= MAX_PENDING_COMMANDS) {
+                var oldestPending = replies.get(replies.size() - MAX_PENDING_COMMANDS);
+                oldestPending.handle((_, _) -> true).toCompletableFuture().join();
             }
-            asked.add(connection.execute(command.name, command.arguments, limit));
+            replies.add(connection.execute(command.name, command.arguments, timeout));
         });
-        return asked.stream().map(Waiting::reply).toList();
+        return replies.stream().map(Await::result).toList();
     }
 
     /** Those on disks, by their ids. */
     public Map<String, JsonNode> jobs() {
-        var found = new HashMap<String, JsonNode>();
-        run("query-block-jobs").forEach(job -> found.put(job.path("device").asText(), job));
-        return found;
+        var jobsById = new HashMap<String, JsonNode>();
+        run("query-block-jobs").forEach(job -> jobsById.put(job.path("device").asText(), job));
+        return jobsById;
     }
 
     /** {@code none} when there was none. */
-    public String migration() {
+    public String migrationStatus() {
         var status = run("query-migrate").path("status").asText();
         return status.isEmpty() ? "none" : status;
     }
@@ -387,11 +387,11 @@ public final class PairQmp {
         return run("query-status").path("status").asText();
     }
 
-    void capabilities(boolean state, String... names) {
+    void setMigrationCapabilities(boolean enabled, String... names) {
         var arguments = QmpClient.arguments();
         var list = arguments.putArray("capabilities");
         for (var name : names) {
-            list.addObject().put("capability", name).put("state", state);
+            list.addObject().put("capability", name).put("state", enabled);
         }
         run("migrate-set-capabilities", arguments);
     }

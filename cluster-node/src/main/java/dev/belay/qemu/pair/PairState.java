@@ -1,5 +1,6 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.model.WireName;
 import dev.belay.model.PairAddress;
 import dev.belay.model.RunRight;
 import dev.belay.os.DurableFile;
@@ -13,17 +14,17 @@ import java.util.Optional;
  * What a replica is to its pair, kept beside its manifest so that a later process of the node knows
  * it. No such file: it is alone.
  *
- * @param at where the secondary waits
- * @param stored the journal says that the two are in lockstep (safety.md 14)
- * @param keptUntil when an earlier process ended to start anew, it left this one alive until then,
+ * @param address where the secondary waits
+ * @param lockstepCommitted the journal says that the two are in lockstep (safety.md 14)
+ * @param keepAliveDeadline when an earlier process ended to start anew, it left this one alive until then,
  *     in nanoseconds of CLOCK_BOOTTIME; the other one's node may have done the same
  */
 public record PairState(
-        Stage stage, RunRight partner, PairAddress at, boolean stored, long keptUntil) {
+        Stage stage, @WireName("partner") RunRight peer, @WireName("at") PairAddress address, @WireName("stored") boolean lockstepCommitted, @WireName("keptUntil") long keepAliveDeadline) {
 
     /** Before lockstep. */
-    public PairState(Stage stage, RunRight partner, PairAddress at) {
-        this(stage, partner, at, false, 0);
+    public PairState(Stage stage, RunRight peer, PairAddress address) {
+        this(stage, peer, address, false, 0);
     }
 
     public enum Stage {
@@ -70,30 +71,30 @@ public record PairState(
                 || stage == Stage.MOVED;
     }
 
-    PairState to(Stage next) {
-        return new PairState(next, partner, at, stored, keptUntil);
+    PairState withStage(Stage newStage) {
+        return new PairState(newStage, peer, address, lockstepCommitted, keepAliveDeadline);
     }
 
-    PairState toStored() {
-        return new PairState(stage, partner, at, true, keptUntil);
+    PairState withLockstepCommitted() {
+        return new PairState(stage, peer, address, true, keepAliveDeadline);
     }
 
-    PairState keptUntil(long deadline) {
-        return new PairState(stage, partner, at, stored, deadline);
+    PairState withKeepAliveDeadline(long deadline) {
+        return new PairState(stage, peer, address, lockstepCommitted, deadline);
     }
 
     /** On the disk when this returns. */
     public void write(ReplicaFiles files) throws IOException {
-        DurableFile.write(files.pair(), StoredJson.MAPPER.writeValueAsString(this));
+        DurableFile.write(files.pairState(), StoredJson.MAPPER.writeValueAsString(this));
     }
 
     public static Optional<PairState> read(ReplicaFiles files) throws IOException {
-        return Files.exists(files.pair())
-                ? Optional.of(StoredJson.MAPPER.readValue(files.pair().toFile(), PairState.class))
+        return Files.exists(files.pairState())
+                ? Optional.of(StoredJson.MAPPER.readValue(files.pairState().toFile(), PairState.class))
                 : Optional.empty();
     }
 
-    static void forget(ReplicaFiles files) throws IOException {
-        Files.deleteIfExists(files.pair());
+    static void delete(ReplicaFiles files) throws IOException {
+        Files.deleteIfExists(files.pairState());
     }
 }

@@ -2,8 +2,8 @@ package dev.belay.qemu.pair;
 
 import dev.belay.model.RunRight;
 import dev.belay.os.BootClock;
-import dev.belay.os.Waiting;
-import dev.belay.qemu.network.Gate;
+import dev.belay.os.Await;
+import dev.belay.qemu.network.PacketFilter;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -18,66 +18,66 @@ public final class PairVouching {
     private static final Logger log = LoggerFactory.getLogger(PairVouching.class);
 
     /** QEMU must answer within this time, or it is treated as hung. */
-    private static final Duration KEEPING = Duration.ofMillis(500);
+    private static final Duration QMP_TIMEOUT = Duration.ofMillis(500);
 
-    private final PairHalf half;
-    private final PairWatch watch;
-    private final Gate gate;
-    private final AtomicBoolean noting = new AtomicBoolean();
+    private final PairMember member;
+    private final PairMonitor monitor;
+    private final PacketFilter packetFilter;
+    private final AtomicBoolean recordingCommit = new AtomicBoolean();
 
     /** Until when this half may live by its partner's word, on CLOCK_BOOTTIME. */
     private volatile long vouchedUntil = Long.MIN_VALUE;
 
-    PairVouching(PairHalf half, PairWatch watch, Gate gate) {
-        this.half = half;
-        this.watch = watch;
-        this.gate = gate;
+    PairVouching(PairMember member, PairMonitor monitor, PacketFilter packetFilter) {
+        this.member = member;
+        this.monitor = monitor;
+        this.packetFilter = packetFilter;
     }
 
     /** Whether it has to be noted that the journal says so, and nobody is about to do that. */
-    public boolean beginsToNote(RunRight partner) {
-        return half.state().isLockstep()
-                && half.state().partner().equals(partner)
-                && !half.state().stored()
-                && noting.compareAndSet(false, true);
+    public boolean tryBeginRecordingCommit(RunRight peer) {
+        return member.state().isLockstep()
+                && member.state().peer().equals(peer)
+                && !member.state().lockstepCommitted()
+                && recordingCommit.compareAndSet(false, true);
     }
 
     /** Notes on the disk that the journal says that the two are in lockstep. Blocks. */
-    public void noteStored() throws IOException {
-        half.unlessLeaving(() -> {
-            if (half.state().isLockstep() && !half.state().stored()) {
-                half.become(half.state().toStored());
+    public void recordCommit() throws IOException {
+        member.runUnlessLeaving(() -> {
+            if (member.state().isLockstep() && !member.state().lockstepCommitted()) {
+                member.setState(member.state().withLockstepCommitted());
             }
         });
     }
 
-    public void noted() {
-        noting.set(false);
+    public void endRecordingCommit() {
+        recordingCommit.set(false);
     }
 
     /**
      * Whether the two run in lockstep for all that is known here, by the journal's word, too, and
      * this half could take over or go on now.
      */
-    public boolean vouchesFor(RunRight partner) {
-        var now = half.state();
-        return now.isLockstep()
-                && now.stored()
-                && now.partner().equals(partner)
-                && watch.seenInLockstep()
-                && half.loss().isTrusted()
-                && !watch.hangs()
-                && !half.replica().leashes().isPaused()
-                && half.replica().isRunning();
+    public boolean canVouchFor(RunRight peer) {
+        var state = member.state();
+        return state.isLockstep()
+                && state.lockstepCommitted()
+                && state.peer().equals(peer)
+                && monitor.isLockstepObserved()
+                && member.peerLoss().isTrusted()
+                && !monitor.isHung()
+                && !member.replica().watchdogs().isPaused()
+                && member.replica().isRunning();
     }
 
-    public void extendByPartner(RunRight partner, long deadline) {
-        half.loss()
-                .hold(() -> {
-                    if (vouchesFor(partner)) {
+    public void onVouchedByPeer(RunRight peer, long deadline) {
+        member.peerLoss()
+                .runLocked(() -> {
+                    if (canVouchFor(peer)) {
                         vouchedUntil = Math.max(vouchedUntil, deadline);
-                        half.replica().leashes().extend(deadline);
-                        gate.open(half.replica().taps(), deadline);
+                        member.replica().watchdogs().extend(deadline);
+                        packetFilter.openAsync(member.replica().taps(), deadline);
                     }
                 });
     }
@@ -88,26 +88,26 @@ public final class PairVouching {
      * its leash may be as long as it wants (22), if whoever waits until nobody lives by a word
      * waits longer. Its output closes when its lease is over, as ever (10). Blocks.
      */
-    public void keep(Duration longer) throws IOException {
-        var client = half.replica().qmp();
+    public void keepAliveForRestart(Duration extension) throws IOException {
+        var client = member.replica().qmp();
         if (client == null) {
             return;
         }
         // It may have stood still, with this process, while the other one was let go.
-        watch.seen(false, Waiting.reply(client.execute("query-chardev", KEEPING)));
-        half.unlessLeaving(() -> {
-            long vouched = vouchedUntil;
-            if (!vouchesFor(half.state().partner()) || vouched < BootClock.nanos()) {
+        monitor.onStatusReply(false, Await.result(client.execute("query-chardev", QMP_TIMEOUT)));
+        member.runUnlessLeaving(() -> {
+            long vouchedDeadline = vouchedUntil;
+            if (!canVouchFor(member.state().peer()) || vouchedDeadline < BootClock.nanos()) {
                 return;
             }
-            var kept = half.state().keptUntil(vouched + longer.toNanos());
-            half.become(kept);
-            gate.stayOpenAtExit(half.replica().taps());
-            var isHeld = half.replica().leashes().extendNow(kept.keptUntil());
+            var newState = member.state().withKeepAliveDeadline(vouchedDeadline + extension.toNanos());
+            member.setState(newState);
+            packetFilter.cancelCloseAtExit(member.replica().taps());
+            var extended = member.replica().watchdogs().extendAndWait(newState.keepAliveDeadline());
             log.info(
                     "{} is {} during the node restart",
-                    half.replica().right(),
-                    isHeld ? "kept running" : "not kept running by its watchdog");
+                    member.replica().runRight(),
+                    extended ? "kept running" : "not kept running by its watchdog");
         });
     }
 }

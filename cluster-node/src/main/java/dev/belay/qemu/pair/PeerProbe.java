@@ -10,37 +10,37 @@ import java.util.function.Supplier;
 
 /** Checks in the background that the other server's disk responds. */
 final class PeerProbe {
-    private static final int SECTOR = 512;
-    private static final Executor SHORTLY =
+    private static final int SECTOR_BYTES = 512;
+    private static final Executor DELAYED_EXECUTOR =
             CompletableFuture.delayedExecutor(
                     250, TimeUnit.MILLISECONDS, Thread::startVirtualThread);
 
-    private final Supplier<JsonNode> nbdNode;
-    private CompletableFuture<Boolean> pending = CompletableFuture.completedFuture(false);
+    private final Supplier<JsonNode> nbdNodeOptions;
+    private CompletableFuture<Boolean> pendingRead = CompletableFuture.completedFuture(false);
 
     /** Probes the export that these options of QEMU's NBD driver name. */
-    PeerProbe(Supplier<JsonNode> nbdNode) {
-        this.nbdNode = nbdNode;
+    PeerProbe(Supplier<JsonNode> nbdNodeOptions) {
+        this.nbdNodeOptions = nbdNodeOptions;
     }
 
     /** Returns whether a read has succeeded since the last call, and starts the next one. */
     boolean hasResponded() {
-        if (!pending.isDone()) {
+        if (!pendingRead.isDone()) {
             return false;
         }
-        boolean succeeded = pending.join();
-        pending = CompletableFuture.supplyAsync(this::canRead, SHORTLY);
+        boolean succeeded = pendingRead.join();
+        pendingRead = CompletableFuture.supplyAsync(this::canRead, DELAYED_EXECUTOR);
         return succeeded;
     }
 
     private boolean canRead() {
-        var node = nbdNode.get();
+        var node = nbdNodeOptions.get();
         try (var export =
                 NbdClient.open(
                         node.at("/server/host").asText(),
                         node.at("/server/port").asInt(),
                         node.path("export").asText())) {
-            export.read(0, SECTOR);
+            export.read(0, SECTOR_BYTES);
             return true;
         } catch (IOException _) {
             return false;

@@ -1,6 +1,6 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import java.io.IOException;
@@ -28,13 +28,13 @@ record ResumeGuard(PairQmp qmp) {
     private static final String NODE = "belay-is-migrating";
 
     /** Every QEMU may read this file, and it never leaves the page cache because it is in use. */
-    private static final String ALWAYS_CACHED = "/lib64/ld-linux-x86-64.so.2";
+    private static final String ALWAYS_CACHED_FILE = "/lib64/ld-linux-x86-64.so.2";
 
     private static final long POLL_MILLIS = 20;
-    private static final Duration SETTLE_LIMIT = Duration.ofSeconds(1);
+    private static final Duration FINALIZE_TIMEOUT = Duration.ofSeconds(1);
 
-    /** The running {@link #undoResumes} of each target. */
-    private static final Map<QmpClient, CompletableFuture<Void>> WATCHES =
+    /** The running {@link #cancelDeferredResumes} of each target. */
+    private static final Map<QmpClient, CompletableFuture<Void>> CANCEL_TASKS =
             new ConcurrentHashMap<>();
 
     /** Adds the guard. QEMU activates nodes in order, so the disks' nodes must already exist. */
@@ -45,7 +45,7 @@ record ResumeGuard(PairQmp qmp) {
                     QmpClient.arguments()
                             .put("driver", "file")
                             .put("node-name", NODE)
-                            .put("filename", ALWAYS_CACHED)
+                            .put("filename", ALWAYS_CACHED_FILE)
                             .put("read-only", true)
                             .put("locking", "off")
                             .put("x-check-cache-dropped", true));
@@ -55,18 +55,18 @@ record ResumeGuard(PairQmp qmp) {
     void addToTarget() {
         add();
         var client = qmp.client();
-        var done = new CompletableFuture<Void>();
-        WATCHES.put(client, done);
+        var cancelTask = new CompletableFuture<Void>();
+        CANCEL_TASKS.put(client, cancelTask);
         Thread.ofVirtual()
                 .name("resume-guard")
                 .start(() -> {
                     try {
-                        undoResumes();
+                        cancelDeferredResumes();
                     } catch (QmpException e) {
                         log.debug("Stopped watching the migration target", e);
                     } finally {
-                        WATCHES.remove(client, done);
-                        done.complete(null);
+                        CANCEL_TASKS.remove(client, cancelTask);
+                        cancelTask.complete(null);
                     }
                 });
     }
@@ -75,9 +75,9 @@ record ResumeGuard(PairQmp qmp) {
      * Clears the resume requests that a target saves for the guest's arrival. Since QEMU 10.0, one
      * that then meets the guard leaves the target unusable.
      */
-    private void undoResumes() {
-        while (Waiting.millis(POLL_MILLIS)) {
-            boolean isComplete = qmp.migration().equals("completed");
+    private void cancelDeferredResumes() {
+        while (Await.sleepMillis(POLL_MILLIS)) {
+            boolean isComplete = qmp.migrationStatus().equals("completed");
             if (!qmp.status().equals("inmigrate")) {
                 return;
             }
@@ -91,10 +91,10 @@ record ResumeGuard(PairQmp qmp) {
 
     /** Lets a guest that has arrived be resumed. May be repeated. */
     void removeFromTarget() {
-        var watch = WATCHES.get(qmp.client());
-        if (watch != null) {
+        var cancelTask = CANCEL_TASKS.get(qmp.client());
+        if (cancelTask != null) {
             // A late "stop" would pause the guest again.
-            watch.join();
+            cancelTask.join();
         }
         qmp.deleteNodes(List.of(NODE));
     }
@@ -102,8 +102,8 @@ record ResumeGuard(PairQmp qmp) {
     /** Lets the source be resumed once its migration has ended. May be repeated. */
     void removeFromSource() {
         qmp.deleteNodes(List.of(NODE));
-        if (!Waiting.until(SETTLE_LIMIT, this::isFinalized)) {
-            migrateToNowhere();
+        if (!Await.until(FINALIZE_TIMEOUT, this::isFinalized)) {
+            migrateToNullSink();
         }
     }
 
@@ -111,16 +111,16 @@ record ResumeGuard(PairQmp qmp) {
      * Frees a source whose migration failed in its last step. If activation fails then, QEMU 11.1
      * stays in a state that only a completed migration leaves.
      */
-    private void migrateToNowhere() {
+    private void migrateToNullSink() {
         log.warn(
                 "The migration failed in its last step; QEMU must read the guest's memory once before it can resume");
-        qmp.capabilities(
+        qmp.setMigrationCapabilities(
                 false, "return-path", "pause-before-switchover", "auto-converge", "multifd");
         var loopback = InetAddress.getLoopbackAddress();
         try (var sink = new ServerSocket(0, 1, loopback)) {
             var uri = PairCommand.migrationUri(loopback.getHostAddress(), sink.getLocalPort());
             qmp.run("migrate", QmpClient.arguments().put("uri", uri));
-            sink.setSoTimeout((int) PairQmp.LIMIT.toMillis());
+            sink.setSoTimeout((int) PairQmp.DEFAULT_TIMEOUT.toMillis());
             try (var connection = sink.accept()) {
                 connection.setSoTimeout(sink.getSoTimeout());
                 // QEMU closes the connection after it has changed its state.

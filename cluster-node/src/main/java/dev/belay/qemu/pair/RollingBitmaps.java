@@ -1,6 +1,6 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.disk.NbdClient;
 import java.io.IOException;
 import java.time.Duration;
@@ -21,78 +21,78 @@ import org.slf4j.LoggerFactory;
  */
 final class RollingBitmaps {
     private static final Logger log = LoggerFactory.getLogger(RollingBitmaps.class);
-    private static final List<String> BOTH = List.of("recent0", "recent1");
+    private static final List<String> BITMAP_NAMES = List.of("recent0", "recent1");
 
     private RollingBitmaps() {}
 
     /** For a quorum node that has not seen a write yet. */
-    static Stream<PairQmp.Command> create(String quorum) {
-        return BOTH.stream()
+    static Stream<PairQmp.Command> createCommands(String quorum) {
+        return BITMAP_NAMES.stream()
                 .map(name ->
                         new PairQmp.Command(
-                                "block-dirty-bitmap-add", PairQmp.bitmap(quorum, name)));
+                                "block-dirty-bitmap-add", PairQmp.bitmapRef(quorum, name)));
     }
 
     /** Returns the bitmaps that cover what the peer may lack, or none if that is unknown. */
-    static List<String> complete(PairQmp qmp, String quorum) {
-        var all = qmp.bitmaps(quorum);
-        return all.containsAll(BOTH) ? all : List.of();
+    static List<String> coveringBitmaps(PairQmp qmp, String quorum) {
+        var bitmaps = qmp.bitmaps(quorum);
+        return bitmaps.containsAll(BITMAP_NAMES) ? bitmaps : List.of();
     }
 
     /** Returns when the pair ends. One thread per primary. */
-    static void keepRolling(PairHalf half, Duration interval) {
-        while (Waiting.millis(interval.toMillis())
-                && half.replica().isThere()
-                && !half.loss().isLeaving()
-                && !half.isBorrowing()) {
+    static void keepRolling(PairMember member, Duration interval) {
+        while (Await.sleepMillis(interval.toMillis())
+                && member.replica().isRunningOrExitUnreported()
+                && !member.peerLoss().isLeaving()
+                && !member.isBorrowing()) {
             try {
-                for (var k : half.replica().manifest().spec().mirroredDisks()) {
-                    if (half.writesToBoth()) {
-                        roll(half, k);
+                for (var diskIndex : member.replica().manifest().spec().mirroredDiskIndexes()) {
+                    if (member.writesToBothCopies()) {
+                        roll(member, diskIndex);
                     }
                 }
             } catch (IOException | RuntimeException e) {
                 // The bitmaps only grow meanwhile. A lost peer is detected elsewhere.
-                log.debug("{} could not flush its peer's disks", half.replica().right(), e);
+                log.debug("{} could not flush its peer's disks", member.replica().runRight(), e);
             }
         }
     }
 
-    private static void roll(PairHalf half, int k) throws IOException {
-        var qmp = half.qmp();
-        var quorum = PairCommand.quorum(k, half.state().partner().epoch());
-        var dirty = qmp.dirtyBytes(quorum);
-        if (!dirty.keySet().containsAll(BOTH)) {
+    private static void roll(PairMember member, int diskIndex) throws IOException {
+        var qmp = member.qmp();
+        var quorum = PairCommand.quorumNodeName(diskIndex, member.state().peer().epoch());
+        var dirtyBytes = qmp.dirtyBytes(quorum);
+        if (!dirtyBytes.keySet().containsAll(BITMAP_NAMES)) {
             // 0.2.0 started this pair. The second bitmap says that the first has seen a flush.
-            qmp.addBitmap(quorum, BOTH.getFirst());
-            if (flushed(half, k)) {
-                qmp.addBitmap(quorum, BOTH.getLast());
+            qmp.addBitmap(quorum, BITMAP_NAMES.getFirst());
+            if (tryFlushPeer(member, diskIndex)) {
+                qmp.addBitmap(quorum, BITMAP_NAMES.getLast());
             }
             return;
         }
-        var older =
+        var olderBitmap =
                 Collections.max(
-                        BOTH, Comparator.comparingLong(name -> dirty.getOrDefault(name, 0L)));
-        if (dirty.getOrDefault(older, 0L) > 0 && flushed(half, k)) {
-            qmp.run("block-dirty-bitmap-clear", PairQmp.bitmap(quorum, older));
+                        BITMAP_NAMES, Comparator.comparingLong(name -> dirtyBytes.getOrDefault(name, 0L)));
+        if (dirtyBytes.getOrDefault(olderBitmap, 0L) > 0 && tryFlushPeer(member, diskIndex)) {
+            qmp.run("block-dirty-bitmap-clear", PairQmp.bitmapRef(quorum, olderBitmap));
         }
     }
 
     /** Whether every write that ended before this call is durable on the peer. */
-    private static boolean flushed(PairHalf half, int k) throws IOException {
-        try (var peer = half.openPeerDisk(k)) {
+    private static boolean tryFlushPeer(PairMember member, int diskIndex) throws IOException {
+        try (var peer = member.openPeerDisk(diskIndex)) {
             peer.flush();
         } catch (NbdClient.DiskError e) {
             // Linux reports lost writes only once, so the guest's own flush may succeed.
-            half.loss().lost("a flush of its disk failed");
+            member.peerLoss().onPeerLost("a flush of its disk failed");
             throw e;
         }
-        new FlushCounter(half.replica().files(), half.state().partner().epoch())
-                .increment(half.state().at());
+        new FlushCounter(member.replica().files(), member.state().peer().epoch())
+                .increment(member.state().address());
         // In lockstep QEMU acknowledges a write that the secondary missed.
-        boolean missed =
-                half.state().isLockstep()
-                        && half.qmp().run("query-xen-replication-status").path("error").asBoolean();
-        return !missed && !half.qmp().status().equals("io-error") && half.writesToBoth();
+        boolean peerMissedWrite =
+                member.state().isLockstep()
+                        && member.qmp().run("query-xen-replication-status").path("error").asBoolean();
+        return !peerMissedWrite && !member.qmp().status().equals("io-error") && member.writesToBothCopies();
     }
 }

@@ -17,14 +17,14 @@ public final class SyncTicket implements AutoCloseable {
     private final BulkQueue queue;
     private final Urgency urgency;
     private final int priority;
-    private final String name;
+    private final String jobDescription;
     private Optional<BulkQueue.Slot> slot = Optional.empty();
 
-    private SyncTicket(BulkQueue queue, Urgency urgency, String name, VmSpec vm) {
+    private SyncTicket(BulkQueue queue, Urgency urgency, String jobDescription, VmSpec vm) {
         this.queue = queue;
         this.urgency = urgency;
         this.priority = vm.priority();
-        this.name = name;
+        this.jobDescription = jobDescription;
     }
 
     public static SyncTicket of(BulkQueue queue, VmSpec vm, PairPurpose purpose) {
@@ -39,7 +39,7 @@ public final class SyncTicket implements AutoCloseable {
 
     /** Blocks like {@link BulkQueue#enter}. Call it at most once. */
     void await(Consumer<String> whileWaiting) {
-        slot = Optional.of(queue.enter(urgency, priority, name, whileWaiting));
+        slot = Optional.of(queue.enter(urgency, priority, jobDescription, whileWaiting));
     }
 
     @Override

@@ -5,12 +5,12 @@ import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmSpec;
 import dev.belay.os.TimeMark;
-import dev.belay.os.Waiting;
-import dev.belay.qemu.disk.LegFiles;
-import dev.belay.qemu.host.Laps;
+import dev.belay.os.Await;
+import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.pair.PairQmp.Command;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.replica.GuestWeight;
+import dev.belay.qemu.replica.GuestPriority;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.replica.HypervisorException;
@@ -45,70 +45,70 @@ public final class Takeover {
     private static final Logger log = LoggerFactory.getLogger(Takeover.class);
 
     /** A slow disk holds up QEMU's main loop after the takeover, for as long as it takes. */
-    private static final Duration TAKEOVER_LIMIT = Duration.ofMinutes(2);
+    private static final Duration TAKEOVER_TIMEOUT = Duration.ofMinutes(2);
 
-    private static final Duration RUN_LIMIT = Duration.ofSeconds(30);
+    private static final Duration GUEST_START_TIMEOUT = Duration.ofSeconds(30);
 
-    private static final Duration TOLD = Duration.ofSeconds(10);
-    private static final Duration END_LIMIT = Duration.ofSeconds(10);
+    private static final Duration LOG_INTERVAL = Duration.ofSeconds(10);
+    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
 
-    private static final List<Command> LOOK =
+    private static final List<Command> STATUS_COMMANDS =
             List.of(new Command("query-migrate"), new Command("query-status"));
 
     /**
      * Stops the guest at once: mostly QEMU has started it by then. Otherwise it is held when it
      * runs.
      */
-    private static final List<Command> TAKE_OVER =
+    private static final List<Command> TAKEOVER_COMMANDS =
             Stream.concat(
                             Stream.of(new Command("x-colo-lost-heartbeat"), new Command("stop")),
-                            LOOK.stream())
+                            STATUS_COMMANDS.stream())
                     .toList();
 
     private final Replica replica;
     private final PairQmp qmp;
-    private final LegFiles legs;
-    private final BooleanSupplier saidColo;
-    private final int nics;
-    private final int disks;
+    private final DiskCopyFiles diskCopies;
+    private final BooleanSupplier lockstepObserved;
+    private final int nicCount;
+    private final int diskCount;
 
     /** Held by whoever is at work. */
-    private final ReentrantLock work = new ReentrantLock();
+    private final ReentrantLock lock = new ReentrantLock();
 
     /** Once its guest is held, and may be let go. Guarded by work. */
-    private @Nullable WrittenBack held;
+    private @Nullable OverlayMerge preparedMerge;
 
     /** Guarded by work. */
-    private boolean isOver;
+    private boolean isClosed;
 
     /** From the first try on only QEMU knows how far it has come. Guarded by work. */
-    private boolean isBegun;
+    private boolean hasStarted;
 
     /**
-     * @param saidColo whether its QEMU told this process that it is in lockstep
+     * @param lockstepObserved whether its QEMU told this process that it is in lockstep
      */
-    Takeover(Replica replica, PairQmp qmp, LegFiles legs, BooleanSupplier saidColo) {
+    Takeover(Replica replica, PairQmp qmp, DiskCopyFiles diskCopies, BooleanSupplier lockstepObserved) {
         this.replica = replica;
         this.qmp = qmp;
-        this.legs = legs;
-        this.saidColo = saidColo;
-        this.nics = replica.manifest().spec().nics().size();
-        this.disks = replica.manifest().spec().disks().size();
+        this.diskCopies = diskCopies;
+        this.lockstepObserved = lockstepObserved;
+        this.nicCount = replica.manifest().spec().nics().size();
+        this.diskCount = replica.manifest().spec().disks().size();
     }
 
     /** Does what need not wait for the journal. */
     void prepare() throws IOException {
-        var laps = new Laps();
-        work.lock();
+        var laps = new LapTimer();
+        lock.lock();
         try {
             prepare(laps);
         } finally {
-            work.unlock();
+            lock.unlock();
         }
         log.info(
                 "{} has prepared its takeover and is waiting to be selected: {}",
-                replica.right(),
-                laps.all());
+                replica.runRight(),
+                laps.timings());
     }
 
     /**
@@ -120,149 +120,149 @@ public final class Takeover {
      * however long its disk takes; what has to be written is what came since the last checkpoint.
      * Only until it is held, some ms that nobody hears, it may run ahead.
      */
-    private WrittenBack prepare(Laps laps) throws IOException {
-        if (isOver) {
-            throw ended();
+    private OverlayMerge prepare(LapTimer laps) throws IOException {
+        if (isClosed) {
+            throw exitedException();
         }
-        if (held != null) {
+        if (preparedMerge != null) {
             laps.lap("prepared the takeover while the decision was pending");
-            return held;
+            return preparedMerge;
         }
-        GuestWeight.hurry(replica);
-        var patient = qmp.within(TAKEOVER_LIMIT);
+        GuestPriority.boost(replica);
+        var longTimeoutQmp = qmp.withTimeout(TAKEOVER_TIMEOUT);
         // Nobody else ends its lockstep, so it need not be asked at first.
-        var above = new WrittenBack(patient, !isBegun && saidColo.getAsBoolean());
-        isBegun = true;
-        lockOut(patient);
+        var merge = new OverlayMerge(longTimeoutQmp, !hasStarted && lockstepObserved.getAsBoolean());
+        hasStarted = true;
+        lockOutPrimary(longTimeoutQmp);
         // Only now: reopening waits for requests, and a dead primary may have sent half of one.
-        UnflushedOverlays.end(replica, legs.paths(), patient);
-        above.mark();
+        UnflushedOverlays.enableFlushes(replica, diskCopies.paths(), longTimeoutQmp);
+        merge.writeMarkers();
         laps.lap("locked out the other server");
-        above.hold(takeOver(patient, above.isInLockstep));
+        merge.pauseGuest(endLockstep(longTimeoutQmp, merge.isInLockstep));
         laps.lap("took over");
         // Looked at once more: QEMU promises nowhere that it had started the guest by then.
-        above.hold(patient.status());
+        merge.pauseGuest(longTimeoutQmp.status());
         // Not before its guest is held: that, and its closed output, keep it from being heard.
-        Waiting.both(above::await, replica::joinBridges);
+        Await.runConcurrently(merge::awaitMerged, replica::attachTapsToBridges);
         laps.lap("committed the latest writes to disk");
-        held = above;
-        return above;
+        preparedMerge = merge;
+        return merge;
     }
 
     /**
      * The journal has picked it. May be repeated after any failure in between.
      *
-     * @param openOutput lets out what its guest sends
+     * @param unblockOutput lets out what its guest sends
      */
-    public List<Timing> finish(Waiting.Step openOutput) throws IOException {
-        work.lock();
+    public List<Timing> finish(Await.Step unblockOutput) throws IOException {
+        lock.lock();
         try {
-            return steps(openOutput);
+            return finishLocked(unblockOutput);
         } finally {
-            work.unlock();
+            lock.unlock();
         }
     }
 
-    private List<Timing> steps(Waiting.Step openOutput) throws IOException {
-        var laps = new Laps();
-        var above = prepare(laps);
-        openOutput.take();
-        above.release();
-        replica.tpm().tookOver();
+    private List<Timing> finishLocked(Await.Step unblockOutput) throws IOException {
+        var laps = new LapTimer();
+        var merge = prepare(laps);
+        unblockOutput.run();
+        merge.resumeGuest();
+        replica.tpmSaver().onTakeover();
         // The benchmark reads it: on the way to the arbiter's report this would seem later.
-        log.info("{} is now serving clients", replica.right());
+        log.info("{} is now serving clients", replica.runRight());
         laps.lap("unblocked network output and resumed the guest");
-        announce(qmp.within(TAKEOVER_LIMIT), nics);
+        announce(qmp.withTimeout(TAKEOVER_TIMEOUT), nicCount);
         // Nobody waits for it any more, and what follows may take long.
-        GuestWeight.usual(replica);
-        above.stayWhenFailed();
-        leaveChain(qmp);
+        GuestPriority.reset(replica);
+        merge.blockIfMergeFailed();
+        removeLockstepNodes(qmp);
         // An open file there would tie QEMU to the local disk.
-        qmp.deleteNodes(List.of(FlushCounter.NAME));
-        legs.discard(replica.manifest().spec(), replica.right().epoch());
+        qmp.deleteNodes(List.of(FlushCounter.EXPORT_NAME));
+        diskCopies.discardOverlays(replica.manifest().spec(), replica.runRight().epoch());
         laps.lap("released the temporary lockstep disk buffers");
-        return laps.all();
+        return laps.timings();
     }
 
     /**
      * Its replica has ended. Returns when nothing of this touches the VM's files any more, which
      * are another's soon; fails when a disk keeps it.
      */
-    void end() {
+    void close() {
         try {
-            if (!work.tryLock(END_LIMIT.toSeconds(), TimeUnit.SECONDS)) {
+            if (!lock.tryLock(CLOSE_TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
                 throw new HypervisorException(
-                        replica.right()
+                        replica.runRight()
                                 + " exited during takeover, and writes to its disk directory are stuck. Nothing was cleaned up. Fix the storage or reboot the server.",
                         false);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw ended();
+            throw exitedException();
         }
-        isOver = true;
-        work.unlock();
+        isClosed = true;
+        lock.unlock();
     }
 
-    private HypervisorException ended() {
+    private HypervisorException exitedException() {
         return new HypervisorException(
-                replica.right()
+                replica.runRight()
                         + " exited during takeover. Its latest writes are preserved and will be committed to its disks the next time it starts on this server.",
                 true);
     }
 
     /** Cuts it off from its primary, whichever of them goes on. */
-    private void lockOut(PairQmp patient) throws IOException {
-        Waiting.both(
+    private void lockOutPrimary(PairQmp longTimeoutQmp) throws IOException {
+        Await.runConcurrently(
                 // Without it QEMU would go on waiting for a primary that hangs or is cut off.
-                () -> qmp.yankMigration(ofNics(PairCommand::secondaryChardevs)),
+                () -> qmp.yankMigration(idsForAllNics(PairCommand::secondaryChardevs)),
                 () -> {
                     // A primary that is not dead yet can write into the leg through it.
-                    qmp.tried("nbd-server-stop", QmpClient.arguments(), PairQmp.LIMIT);
+                    qmp.tryRun("nbd-server-stop", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
                     // What leads to the primary; from here on its tap alone keeps it mute.
-                    patient.removeObjects(ofNics(PairCommand::secondaryObjects));
+                    longTimeoutQmp.removeObjects(idsForAllNics(PairCommand::secondaryObjects));
                 });
     }
 
-    private List<String> ofNics(IntFunction<List<String>> ids) {
-        return IntStream.range(0, nics).mapToObj(ids).flatMap(List::stream).toList();
+    private List<String> idsForAllNics(IntFunction<List<String>> ids) {
+        return IntStream.range(0, nicCount).mapToObj(ids).flatMap(List::stream).toList();
     }
 
     /** Returns how the guest is. */
-    private String takeOver(PairQmp qmp, boolean isInLockstep) {
-        var status = look(qmp, isInLockstep ? TAKE_OVER : LOOK);
-        var end = TimeMark.after(RUN_LIMIT);
-        while (!runs(status)) {
-            if (end.hasPassed() || !Waiting.millis(Waiting.POLL_MILLIS)) {
+    private String endLockstep(PairQmp qmp, boolean isInLockstep) {
+        var status = runAndGetStatus(qmp, isInLockstep ? TAKEOVER_COMMANDS : STATUS_COMMANDS);
+        var deadline = TimeMark.after(GUEST_START_TIMEOUT);
+        while (!hasLeftLockstep(status)) {
+            if (deadline.hasPassed() || !Await.sleepMillis(Await.POLL_MILLIS)) {
                 throw new HypervisorException(
-                        replica.right()
+                        replica.runRight()
                                 + " took over, but its guest is not running: QEMU reports '"
                                 + status
                                 + "'. Belay will retry.",
                         true);
             }
-            status = look(qmp, LOOK);
+            status = runAndGetStatus(qmp, STATUS_COMMANDS);
         }
         return status;
     }
 
     /** Asks all of it without waiting for answers in between; the last two are LOOK. */
-    private static String look(PairQmp qmp, List<Command> commands) {
-        var replies = qmp.all(commands.stream());
+    private static String runAndGetStatus(PairQmp qmp, List<Command> commands) {
+        var replies = qmp.runAll(commands.stream());
         var migration = replies.get(replies.size() - 2).path("status").asText();
         return migration.equals("colo") ? migration : replies.getLast().path("status").asText();
     }
 
     /** Or panicked, powered off or stopped for a disk: that is the guest's, and is told. */
-    private static boolean runs(String status) {
+    private static boolean hasLeftLockstep(String status) {
         return !status.equals("colo")
                 && !status.equals("inmigrate")
                 && !status.equals("finish-migrate");
     }
 
     /** The switches learn where the guest is now. */
-    public static void announce(PairQmp qmp, int nics) {
-        if (nics > 0) {
+    public static void announce(PairQmp qmp, int nicCount) {
+        if (nicCount > 0) {
             qmp.run(
                     "announce-self",
                     QmpClient.arguments()
@@ -273,91 +273,91 @@ public final class Takeover {
         }
     }
 
-    private void leaveChain(PairQmp qmp) {
-        qmp.removeChardevs(ofNics(PairCommand::secondaryChardevs));
-        for (var k = 0; k < disks; k++) {
-            var leg = QemuCommand.leg(k, replica.right().epoch());
-            if (!qmp.nodes().getOrDefault(QemuCommand.vd(k), Map.of()).containsValue(leg)) {
-                qmp.reopen(k, leg);
+    private void removeLockstepNodes(PairQmp qmp) {
+        qmp.removeChardevs(idsForAllNics(PairCommand::secondaryChardevs));
+        for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
+            var localNode = QemuCommand.localCopyName(diskIndex, replica.runRight().epoch());
+            if (!qmp.nodes().getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of()).containsValue(localNode)) {
+                qmp.reopen(diskIndex, localNode);
             }
-            qmp.deleteNodes(PairCommand.secondaryNodes(k));
+            qmp.deleteNodes(PairCommand.secondaryNodeNames(diskIndex));
         }
-        qmp.capabilities(false, "x-colo", "return-path");
+        qmp.setMigrationCapabilities(false, "x-colo", "return-path");
     }
 
     /**
      * Which disks' overlays are still above their legs (safety.md 18), and the guest that must not
      * run ahead.
      */
-    private final class WrittenBack {
+    private final class OverlayMerge {
         private final PairQmp qmp;
         private final VmSpec spec = replica.manifest().spec();
-        private final Epoch epoch = replica.right().epoch();
-        private final Set<String> marked = new TreeSet<>();
+        private final Epoch epoch = replica.runRight().epoch();
+        private final Set<String> unmergedDisks = new TreeSet<>();
         private boolean isInLockstep;
-        private boolean isHeld;
+        private boolean isGuestPaused;
 
-        private WrittenBack(PairQmp qmp, boolean isInLockstep) {
+        private OverlayMerge(PairQmp qmp, boolean isInLockstep) {
             this.qmp = qmp;
             this.isInLockstep = isInLockstep;
         }
 
         /** Before the takeover. What already was written back is never marked again. */
-        private void mark() throws IOException {
-            isInLockstep = isInLockstep || qmp.migration().equals("colo");
+        private void writeMarkers() throws IOException {
+            isInLockstep = isInLockstep || qmp.migrationStatus().equals("colo");
             var nodes = isInLockstep ? Map.<String, Map<String, String>>of() : qmp.nodes();
-            var above =
-                    disks(k -> isInLockstep || !PairQmp.isWrittenBack(nodes, k))
+            var overlaidDisks =
+                    disks(diskIndex -> isInLockstep || !PairQmp.areOverlaysMerged(nodes, diskIndex))
                             .map(DiskSpec::name)
                             .toList();
-            marked.addAll(legs.overlaid(spec.name(), epoch, above));
+            unmergedDisks.addAll(diskCopies.markOverlaid(spec.name(), epoch, overlaidDisks));
         }
 
-        private Stream<DiskSpec> disks(IntPredicate which) {
-            return spec.checkpointedDisks().stream().filter(which::test).map(spec.disks()::get);
+        private Stream<DiskSpec> disks(IntPredicate filter) {
+            return spec.checkpointedDiskIndexes().stream().filter(filter::test).map(spec.disks()::get);
         }
 
         /** One that panicked or waits for a disk does nothing. */
-        private void hold(String status) {
+        private void pauseGuest(String status) {
             if (status.equals("running")) {
                 qmp.run("stop");
             }
             // Also when an earlier attempt, or process of the node, did so.
-            isHeld |= status.equals("running") || status.equals("paused");
+            isGuestPaused |= status.equals("running") || status.equals("paused");
         }
 
-        private void release() {
-            if (isHeld) {
+        private void resumeGuest() {
+            if (isGuestPaused) {
                 qmp.run("cont");
-                isHeld = false;
+                isGuestPaused = false;
             }
         }
 
         /** Until none is left that may still be written back. */
-        private void await() throws IOException {
-            for (var told = TimeMark.now(); !marked.isEmpty(); ) {
+        private void awaitMerged() throws IOException {
+            for (var lastLogNanos = TimeMark.now(); !unmergedDisks.isEmpty(); ) {
                 if (!replica.isRunning()) {
-                    throw ended();
+                    throw exitedException();
                 }
                 var nodes = qmp.nodes();
-                for (var disk : disks(k -> PairQmp.isWrittenBack(nodes, k)).toList()) {
-                    if (marked.remove(disk.name())) {
-                        legs.writtenBack(spec.name(), epoch, disk);
+                for (var disk : disks(diskIndex -> PairQmp.areOverlaysMerged(nodes, diskIndex)).toList()) {
+                    if (unmergedDisks.remove(disk.name())) {
+                        diskCopies.markMerged(spec.name(), epoch, disk);
                     }
                 }
-                if (disks(k -> !PairQmp.keepsOverlays(nodes, k))
+                if (disks(diskIndex -> !PairQmp.isOverlayMergeStopped(nodes, diskIndex))
                         .map(DiskSpec::name)
-                        .noneMatch(marked::contains)) {
+                        .noneMatch(unmergedDisks::contains)) {
                     return;
                 }
-                if (told.isOlderThan(TOLD)) {
-                    told = TimeMark.now();
+                if (lastLogNanos.isOlderThan(LOG_INTERVAL)) {
+                    lastLogNanos = TimeMark.now();
                     log.warn(
                             "{} is still committing its latest writes to disks {}; the storage may be slow",
-                            replica.right(),
-                            marked);
+                            replica.runRight(),
+                            unmergedDisks);
                 }
-                Waiting.millis(Waiting.POLL_MILLIS);
+                Await.sleepMillis(Await.POLL_MILLIS);
             }
         }
 
@@ -366,17 +366,17 @@ public final class Takeover {
          * runs on that. So does this: there is nothing to be tried again, and it cannot be one of
          * two.
          */
-        private void stayWhenFailed() {
-            for (var nextLog = TimeMark.now(); !marked.isEmpty(); Waiting.millis(Waiting.POLL_MILLIS)) {
+        private void blockIfMergeFailed() {
+            for (var nextLog = TimeMark.now(); !unmergedDisks.isEmpty(); Await.sleepMillis(Await.POLL_MILLIS)) {
                 if (!replica.isRunning()) {
-                    throw ended();
+                    throw exitedException();
                 }
                 if (nextLog.hasPassed()) {
-                    nextLog = TimeMark.after(TOLD);
+                    nextLog = TimeMark.after(LOG_INTERVAL);
                     log.error(
                             "{} is running, but its latest writes could not be committed to disks {} and remain in overlay files. The storage may be full or failing. Fix it, then stop and start the VM, which has no secondary until then",
-                            replica.right(),
-                            marked);
+                            replica.runRight(),
+                            unmergedDisks);
                 }
             }
         }

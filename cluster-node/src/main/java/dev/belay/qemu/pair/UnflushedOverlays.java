@@ -2,7 +2,7 @@ package dev.belay.qemu.pair;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.os.DurableFile;
-import dev.belay.qemu.disk.LegPaths;
+import dev.belay.qemu.disk.DiskCopyPaths;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.ReplicaFiles;
@@ -20,42 +20,42 @@ import java.util.stream.Stream;
  */
 public final class UnflushedOverlays {
     /** An older node would take over without turning flushes on. */
-    private static final int SINCE = 3;
+    private static final int MIN_CLUSTER_VERSION = 3;
 
     private UnflushedOverlays() {}
 
     /** Call before building the secondary's command line. */
-    public static void begin(ReplicaFiles files, int clusterVersion) throws IOException {
-        if (clusterVersion >= SINCE) {
-            Files.writeString(files.unflushed(), "");
+    public static void disableFlushes(ReplicaFiles files, int clusterVersion) throws IOException {
+        if (clusterVersion >= MIN_CLUSTER_VERSION) {
+            Files.writeString(files.unflushedMarker(), "");
         }
     }
 
     /** The node below the overlay of this name. */
     static ObjectNode fileNode(ReplicaFiles files, String overlay, Path file) {
-        return Files.exists(files.unflushed()) ? named(overlay, file, true) : plain(file);
+        return Files.exists(files.unflushedMarker()) ? namedFileNode(overlay, file, true) : plainFileNode(file);
     }
 
     /** Makes all past writes durable, and lets future flushes through. May be repeated. Blocks. */
-    static void end(Replica replica, LegPaths paths, PairQmp qmp) throws IOException {
+    static void enableFlushes(Replica replica, DiskCopyPaths paths, PairQmp qmp) throws IOException {
         var spec = replica.manifest().spec();
-        if (spec.checkpointedDisks().isEmpty() || Files.notExists(replica.files().unflushed())) {
+        if (spec.checkpointedDiskIndexes().isEmpty() || Files.notExists(replica.files().unflushedMarker())) {
             return;
         }
         var overlays = new LinkedHashMap<String, Path>();
-        for (int k : spec.checkpointedDisks()) {
+        for (int diskIndex : spec.checkpointedDiskIndexes()) {
             overlays.put(
-                    "hidden" + k,
-                    paths.hidden(spec.name(), spec.disks().get(k), replica.right().epoch()));
+                    "hidden" + diskIndex,
+                    paths.hiddenOverlay(spec.name(), spec.disks().get(diskIndex), replica.runRight().epoch()));
             overlays.put(
-                    "active" + k,
-                    paths.active(spec.name(), spec.disks().get(k), replica.right().epoch()));
+                    "active" + diskIndex,
+                    paths.activeOverlay(spec.name(), spec.disks().get(diskIndex), replica.runRight().epoch()));
         }
         var arguments = QmpClient.arguments();
         var options = arguments.putArray("options");
-        overlays.forEach((name, file) -> options.add(named(name, file, false)));
+        overlays.forEach((name, file) -> options.add(namedFileNode(name, file, false)));
         // The first commands write out qcow2's cached metadata, which fsync cannot see.
-        qmp.all(
+        qmp.runAll(
                 Stream.concat(
                         overlays.keySet().stream()
                                 .map(name ->
@@ -69,16 +69,16 @@ public final class UnflushedOverlays {
         for (var file : overlays.values()) {
             DurableFile.force(file, StandardOpenOption.WRITE);
         }
-        Files.deleteIfExists(replica.files().unflushed());
+        Files.deleteIfExists(replica.files().unflushedMarker());
     }
 
-    private static ObjectNode named(String overlay, Path file, boolean noFlush) {
-        var node = plain(file).put("node-name", overlay + "-file");
+    private static ObjectNode namedFileNode(String overlay, Path file, boolean noFlush) {
+        var node = plainFileNode(file).put("node-name", overlay + "-file");
         node.putObject("cache").put("no-flush", noFlush);
         return node;
     }
 
-    private static ObjectNode plain(Path file) {
+    private static ObjectNode plainFileNode(Path file) {
         return QmpClient.arguments().put("driver", "file").put("filename", file.toString());
     }
 }

@@ -36,57 +36,57 @@ public final class QmpClient implements AutoCloseable {
     private static final long CONNECT_RETRY_MILLIS = 5;
 
     /** So that what we send always fits the socket's buffer: a hung QEMU must not block us. */
-    private static final int MOST_PENDING = 64;
+    private static final int MAX_PENDING_COMMANDS = 64;
 
-    private record Pending(String command, CompletableFuture<JsonNode> reply) {}
+    private record PendingCommand(String command, CompletableFuture<JsonNode> reply) {}
 
     private final String name;
     private final SocketChannel channel;
     private final QmpListener listener;
-    private final QmpTap tap;
-    private final Map<Long, Pending> pending = new ConcurrentHashMap<>();
+    private final QmpRecorder recorder;
+    private final Map<Long, PendingCommand> pendingCommands = new ConcurrentHashMap<>();
     private final AtomicLong lastId = new AtomicLong();
     private final AtomicBoolean closed = new AtomicBoolean();
-    private final ReentrantLock writing = new ReentrantLock();
+    private final ReentrantLock writeLock = new ReentrantLock();
     private final CompletableFuture<QmpClient> ready = new CompletableFuture<>();
 
-    private QmpClient(String name, SocketChannel channel, QmpListener listener, QmpTap tap) {
+    private QmpClient(String name, SocketChannel channel, QmpListener listener, QmpRecorder recorder) {
         this.name = name;
         this.channel = channel;
         this.listener = listener;
-        this.tap = tap;
+        this.recorder = recorder;
     }
 
     /**
-     * Connects and negotiates; tries until {@code patience} is over, since a server that was just
+     * Connects and negotiates; tries until {@code timeout} is over, since a server that was just
      * started does not listen yet.
      */
     public static CompletionStage<QmpClient> connect(
-            Path socket, Duration patience, QmpListener listener, QmpTap tap) {
+            Path socket, Duration timeout, QmpListener listener, QmpRecorder recorder) {
         var result = new CompletableFuture<QmpClient>();
         Thread.ofVirtual()
                 .name("qmp-connect-" + socket.getFileName())
-                .start(() -> connect(socket, patience, listener, tap, result));
+                .start(() -> connect(socket, timeout, listener, recorder, result));
         return result;
     }
 
     private static void connect(
             Path socket,
-            Duration patience,
+            Duration timeout,
             QmpListener listener,
-            QmpTap tap,
+            QmpRecorder recorder,
             CompletableFuture<QmpClient> result) {
-        var end = TimeMark.after(patience);
+        var deadline = TimeMark.after(timeout);
         while (true) {
             try {
-                var client = new QmpClient(socket.toString(), open(socket), listener, tap);
-                Thread.ofVirtual().name("qmp-" + socket.getFileName()).start(client::read);
+                var client = new QmpClient(socket.toString(), open(socket), listener, recorder);
+                Thread.ofVirtual().name("qmp-" + socket.getFileName()).start(client::readLoop);
                 client.ready
-                        .orTimeout(end.remaining().toNanos(), TimeUnit.NANOSECONDS)
-                        .whenComplete((done, failure) -> client.answer(result, done, failure));
+                        .orTimeout(deadline.remaining().toNanos(), TimeUnit.NANOSECONDS)
+                        .whenComplete((connectedClient, failure) -> client.completeConnect(result, connectedClient, failure));
                 return;
             } catch (IOException e) {
-                if (end.hasPassed()) {
+                if (deadline.hasPassed()) {
                     result.completeExceptionally(
                             QmpException.of(
                                     QmpException.Kind.NOT_SENT,
@@ -95,19 +95,19 @@ public final class QmpClient implements AutoCloseable {
                     return;
                 }
             }
-            if (!pause()) {
+            if (!sleepBeforeRetry()) {
                 result.cancel(false);
                 return;
             }
         }
     }
 
-    private void answer(CompletableFuture<QmpClient> result, QmpClient done, Throwable failure) {
+    private void completeConnect(CompletableFuture<QmpClient> result, QmpClient connectedClient, Throwable failure) {
         if (failure == null) {
-            result.complete(done);
+            result.complete(connectedClient);
             return;
         }
-        finish("no greeting: " + failure.getMessage());
+        disconnect("no greeting: " + failure.getMessage());
         result.completeExceptionally(
                 failure instanceof QmpException
                         ? failure
@@ -128,7 +128,7 @@ public final class QmpClient implements AutoCloseable {
         }
     }
 
-    private static boolean pause() {
+    private static boolean sleepBeforeRetry() {
         try {
             Thread.sleep(CONNECT_RETRY_MILLIS);
             return true;
@@ -144,39 +144,39 @@ public final class QmpClient implements AutoCloseable {
     }
 
     /** Sends a command; the reply is its {@code return} value. Fails with {@link QmpException}. */
-    public CompletionStage<JsonNode> execute(String command, ObjectNode arguments, Duration limit) {
-        return send("execute", command, arguments, limit);
+    public CompletionStage<JsonNode> execute(String command, ObjectNode arguments, Duration timeout) {
+        return send("execute", command, arguments, timeout);
     }
 
-    public CompletionStage<JsonNode> execute(String command, Duration limit) {
-        return execute(command, arguments(), limit);
+    public CompletionStage<JsonNode> execute(String command, Duration timeout) {
+        return execute(command, arguments(), timeout);
     }
 
     /** Like execute, but answered even while QEMU's main loop is blocked. Few commands allow it. */
     public CompletionStage<JsonNode> executeOutOfBand(
-            String command, ObjectNode arguments, Duration limit) {
-        return send("exec-oob", command, arguments, limit);
+            String command, ObjectNode arguments, Duration timeout) {
+        return send("exec-oob", command, arguments, timeout);
     }
 
     private CompletionStage<JsonNode> send(
-            String verb, String command, ObjectNode arguments, Duration limit) {
+            String verb, String command, ObjectNode arguments, Duration timeout) {
         var reply = new CompletableFuture<JsonNode>();
-        if (pending.size() >= MOST_PENDING) {
-            return failed(command, name + " left " + MOST_PENDING + " commands unanswered");
+        if (pendingCommands.size() >= MAX_PENDING_COMMANDS) {
+            return notSentFailure(command, name + " left " + MAX_PENDING_COMMANDS + " commands unanswered");
         }
         var id = lastId.incrementAndGet();
         var message = JSON.createObjectNode().put(verb, command).put("id", id);
         if (!arguments.isEmpty()) {
             message.set("arguments", arguments);
         }
-        pending.put(id, new Pending(command, reply));
+        pendingCommands.put(id, new PendingCommand(command, reply));
         if (closed.get()) {
-            pending.remove(id);
-            return failed(command, name + " is disconnected");
+            pendingCommands.remove(id);
+            return notSentFailure(command, name + " is disconnected");
         }
-        CompletableFuture.delayedExecutor(limit.toMillis(), TimeUnit.MILLISECONDS)
+        CompletableFuture.delayedExecutor(timeout.toMillis(), TimeUnit.MILLISECONDS)
                 .execute(() ->
-                        settle(
+                        failPending(
                                 id,
                                 QmpException.of(
                                         QmpException.Kind.TIMED_OUT,
@@ -184,62 +184,62 @@ public final class QmpClient implements AutoCloseable {
                                         "no reply from "
                                                 + name
                                                 + " within "
-                                                + limit.toMillis()
+                                                + timeout.toMillis()
                                                 + " ms")));
         write(message.toString());
         return reply;
     }
 
-    private static CompletionStage<JsonNode> failed(String command, String why) {
+    private static CompletionStage<JsonNode> notSentFailure(String command, String reason) {
         return CompletableFuture.failedFuture(
-                QmpException.of(QmpException.Kind.NOT_SENT, command, why));
+                QmpException.of(QmpException.Kind.NOT_SENT, command, reason));
     }
 
-    private void settle(long id, QmpException failure) {
-        var waiting = pending.remove(id);
-        if (waiting != null) {
-            waiting.reply().completeExceptionally(failure);
+    private void failPending(long id, QmpException failure) {
+        var pendingCommand = pendingCommands.remove(id);
+        if (pendingCommand != null) {
+            pendingCommand.reply().completeExceptionally(failure);
         }
     }
 
     private void write(String json) {
-        writing.lock();
+        writeLock.lock();
         try {
-            tap.line(true, json);
+            recorder.recordLine(true, json);
             var bytes = ByteBuffer.wrap((json + "\n").getBytes(StandardCharsets.UTF_8));
             while (bytes.hasRemaining()) {
                 channel.write(bytes);
             }
         } catch (IOException e) {
-            finish("write failed: " + e.getMessage());
+            disconnect("write failed: " + e.getMessage());
         } finally {
-            writing.unlock();
+            writeLock.unlock();
         }
     }
 
-    private void read() {
+    private void readLoop() {
         try {
-            var lines = new QmpLines(channel);
-            var line = lines.next();
+            var lines = new QmpLineReader(channel);
+            var line = lines.readLine();
             if (line == null) {
-                finish("closed before the greeting");
+                disconnect("closed before the greeting");
                 return;
             }
-            greeted(parse(line));
-            while ((line = lines.next()) != null) {
+            onGreeting(parse(line));
+            while ((line = lines.readLine()) != null) {
                 dispatch(parse(line));
             }
-            finish("end of file");
+            disconnect("end of file");
         } catch (IOException e) {
-            finish("read failed: " + e);
+            disconnect("read failed: " + e);
         } catch (RuntimeException e) {
             log.warn("QMP reader for {} failed", name, e);
-            finish("failed: " + e);
+            disconnect("failed: " + e);
         }
     }
 
     private JsonNode parse(String line) throws IOException {
-        tap.line(false, line);
+        recorder.recordLine(false, line);
         try {
             var message = JSON.readTree(line);
             if (message != null && message.isObject()) {
@@ -248,14 +248,14 @@ public final class QmpClient implements AutoCloseable {
         } catch (JsonProcessingException e) {
             log.debug("Invalid JSON from {}", name, e);
         }
-        throw new IOException("protocol error: expected a JSON object, but got " + start(line));
+        throw new IOException("protocol error: expected a JSON object, but got " + abbreviate(line));
     }
 
-    private void greeted(JsonNode greeting) throws IOException {
+    private void onGreeting(JsonNode greeting) throws IOException {
         var capabilities = greeting.path("QMP").path("capabilities");
         if (!capabilities.isArray()) {
             throw new IOException(
-                    "protocol error: expected a greeting, but got " + start(greeting.toString()));
+                    "protocol error: expected a greeting, but got " + abbreviate(greeting.toString()));
         }
         var arguments = arguments();
         capabilities.forEach(capability -> {
@@ -281,29 +281,29 @@ public final class QmpClient implements AutoCloseable {
         if (!message.has("id")) {
             throw new IOException(
                     "protocol error: expected an event or a reply, but got "
-                            + start(message.toString()));
+                            + abbreviate(message.toString()));
         }
-        var waiting = pending.remove(message.get("id").asLong());
-        if (waiting == null) {
-            log.debug("{} replied after the timeout: {}", name, start(message.toString()));
+        var pendingCommand = pendingCommands.remove(message.get("id").asLong());
+        if (pendingCommand == null) {
+            log.debug("{} replied after the timeout: {}", name, abbreviate(message.toString()));
         } else if (message.has("return")) {
-            waiting.reply().complete(message.get("return"));
+            pendingCommand.reply().complete(message.get("return"));
         } else {
             var error = message.path("error");
-            waiting.reply()
+            pendingCommand.reply()
                     .completeExceptionally(
                             QmpException.refused(
-                                    waiting.command(),
+                                    pendingCommand.command(),
                                     error.path("class").asText(),
                                     error.path("desc").asText()));
         }
     }
 
-    private static String start(String text) {
+    private static String abbreviate(String text) {
         return text.length() <= 120 ? text : text.substring(0, 120) + "…";
     }
 
-    private void finish(String why) {
+    private void disconnect(String reason) {
         if (!closed.compareAndSet(false, true)) {
             return;
         }
@@ -312,12 +312,12 @@ public final class QmpClient implements AutoCloseable {
         } catch (IOException e) {
             log.debug("Could not close {}", name, e);
         }
-        var lost = name + " disconnected (" + why + ")";
-        pending.forEach((id, waiting) ->
-                settle(id, QmpException.of(QmpException.Kind.LOST, waiting.command(), lost)));
-        ready.completeExceptionally(QmpException.of(QmpException.Kind.LOST, "connect", lost));
+        var message = name + " disconnected (" + reason + ")";
+        pendingCommands.forEach((id, pendingCommand) ->
+                failPending(id, QmpException.of(QmpException.Kind.LOST, pendingCommand.command(), message)));
+        ready.completeExceptionally(QmpException.of(QmpException.Kind.LOST, "connect", message));
         if (!ready.isCompletedExceptionally()) {
-            listener.onClose(why);
+            listener.onClose(reason);
         }
     }
 
@@ -327,6 +327,6 @@ public final class QmpClient implements AutoCloseable {
 
     @Override
     public void close() {
-        finish("closed locally");
+        disconnect("closed locally");
     }
 }

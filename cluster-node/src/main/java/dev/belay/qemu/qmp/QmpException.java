@@ -33,8 +33,8 @@ public final class QmpException extends RuntimeException {
                 command + " was refused: " + description + " (" + errorClass + ")");
     }
 
-    public static QmpException of(Kind kind, String command, String why) {
-        return new QmpException(kind, "", why, command + ": " + why);
+    public static QmpException of(Kind kind, String command, String reason) {
+        return new QmpException(kind, "", reason, command + ": " + reason);
     }
 
     public Kind kind() {

@@ -13,5 +13,5 @@ public interface QmpListener {
      * The connection is gone, for whatever reason. Called once, after the last event; never for one
      * that did not come about, of which whoever wanted it hears.
      */
-    void onClose(String why);
+    void onClose(String reason);
 }

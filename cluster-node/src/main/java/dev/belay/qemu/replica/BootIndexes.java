@@ -3,7 +3,7 @@ package dev.belay.qemu.replica;
 import dev.belay.model.BootOrder;
 import dev.belay.model.Slots;
 import dev.belay.model.VmSpec;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import java.time.Duration;
 import java.util.Optional;
@@ -17,35 +17,35 @@ public final class BootIndexes {
         if (!BootOrder.devices(spec).contains(device)) {
             return "";
         }
-        return ",bootindex=" + (once(spec).equals(Optional.of(device)) ? 0 : regular(spec, device));
+        return ",bootindex=" + (oneTimeBootDrive(spec).equals(Optional.of(device)) ? 0 : regularIndex(spec, device));
     }
 
     /**
      * Returns the drive of a one-time boot to its regular place, before the guest runs. QEMU hands
      * the order to the firmware only at a reset, so this takes effect when the guest reboots.
      */
-    public static void restoreAtNextReset(VmSpec spec, QmpClient qmp, Duration limit) {
-        once(spec)
+    public static void restoreAtNextReset(VmSpec spec, QmpClient qmp, Duration timeout) {
+        oneTimeBootDrive(spec)
                 .ifPresent(drive ->
-                        Waiting.reply(
+                        Await.result(
                                 qmp.execute(
                                         "qom-set",
                                         QmpClient.arguments()
                                                 .put(
                                                         "path",
                                                         "/machine/peripheral/"
-                                                                + QemuCommand.CD_DRIVE
+                                                                + QemuCommand.CD_DRIVE_ID_PREFIX
                                                                 + drive.index())
                                                 .put("property", "bootindex")
-                                                .put("value", regular(spec, drive)),
-                                        limit)));
+                                                .put("value", regularIndex(spec, drive)),
+                                        timeout)));
     }
 
-    private static int regular(VmSpec spec, Slots.Device device) {
-        return BootOrder.devices(spec).indexOf(device) + (once(spec).isPresent() ? 1 : 0);
+    private static int regularIndex(VmSpec spec, Slots.Device device) {
+        return BootOrder.devices(spec).indexOf(device) + (oneTimeBootDrive(spec).isPresent() ? 1 : 0);
     }
 
-    private static Optional<Slots.Device> once(VmSpec spec) {
+    private static Optional<Slots.Device> oneTimeBootDrive(VmSpec spec) {
         return Slots.cdroms(spec)
                 .filter(drive ->
                         spec.boot().isEmpty() && spec.bootOnce().equals(Optional.of(drive.id())))

@@ -24,98 +24,98 @@ import java.util.regex.Pattern;
  */
 public final class ConsoleLogs {
     /** Of so many VMs; they lie in memory. */
-    private static final int MOST_VMS = 64;
+    private static final int MAX_SAVED_LOGS = 64;
 
-    private static final Pattern KEPT = Pattern.compile("([a-z][a-z0-9-]{0,39})\\.e(\\d{1,18})");
+    private static final Pattern SAVED_LOG_NAME = Pattern.compile("([a-z][a-z0-9-]{0,39})\\.e(\\d{1,18})");
 
     private ConsoleLogs() {}
 
     /** From the newest that wrote anything. */
-    public static Optional<ConsoleLog> last(Path runDir, VmName vm) throws IOException {
-        var running =
-                ReplicaFiles.of(runDir, vm).stream()
+    public static Optional<ConsoleLog> readLatest(Path runDir, VmName vm) throws IOException {
+        var replicas =
+                ReplicaFiles.listForVm(runDir, vm).stream()
                         .sorted(
                                 Comparator.comparing((ReplicaFiles files) -> files.epoch().value())
                                         .reversed())
                         .toList();
-        for (var files : running) {
-            var end = end(files.serial());
-            if (end.length > 0) {
-                return Optional.of(log(files.epoch(), end));
+        for (var files : replicas) {
+            var tail = readTail(files.serialLog());
+            if (tail.length > 0) {
+                return Optional.of(toConsoleLog(files.epoch(), tail));
             }
         }
-        var kept = kept(folder(runDir), vm);
-        return kept.isEmpty()
+        var savedLogs = listSavedLogs(savedLogsDir(runDir), vm);
+        return savedLogs.isEmpty()
                 ? Optional.empty()
-                : Optional.of(log(epoch(kept.getFirst()), Files.readAllBytes(kept.getFirst())));
+                : Optional.of(toConsoleLog(parseEpoch(savedLogs.getFirst()), Files.readAllBytes(savedLogs.getFirst())));
     }
 
     /** Before the folder of one that ended is deleted. One that wrote nothing replaces none. */
-    static void keep(ReplicaFiles files) throws IOException {
-        var end = end(files.serial());
-        if (end.length == 0) {
+    static void save(ReplicaFiles files) throws IOException {
+        var tail = readTail(files.serialLog());
+        if (tail.length == 0) {
             return;
         }
-        var folder = folder(files.runDir());
-        Files.createDirectories(folder);
-        var older = kept(folder, files.vm());
+        var directory = savedLogsDir(files.runDir());
+        Files.createDirectories(directory);
+        var olderLogs = listSavedLogs(directory, files.vm());
         // Readable by its owner only: people type passwords at consoles.
-        var fresh = Files.createTempFile(folder, "new", "");
+        var tempFile = Files.createTempFile(directory, "new", "");
         try {
-            Files.write(fresh, end);
+            Files.write(tempFile, tail);
             Files.move(
-                    fresh,
-                    folder.resolve(files.vm() + "." + files.epoch()),
+                    tempFile,
+                    directory.resolve(files.vm() + "." + files.epoch()),
                     StandardCopyOption.ATOMIC_MOVE);
         } finally {
-            Files.deleteIfExists(fresh);
+            Files.deleteIfExists(tempFile);
         }
-        for (var file : older) {
-            if (!epoch(file).equals(files.epoch())) {
+        for (var file : olderLogs) {
+            if (!parseEpoch(file).equals(files.epoch())) {
                 Files.deleteIfExists(file);
             }
         }
-        var all = kept(folder, Optional.empty());
-        for (var file : all.subList(Math.min(MOST_VMS, all.size()), all.size())) {
+        var savedLogs = listSavedLogs(directory, Optional.empty());
+        for (var file : savedLogs.subList(Math.min(MAX_SAVED_LOGS, savedLogs.size()), savedLogs.size())) {
             Files.deleteIfExists(file);
         }
     }
 
-    private static ConsoleLog log(Epoch epoch, byte[] end) {
-        return new ConsoleLog(epoch, new String(end, StandardCharsets.UTF_8));
+    private static ConsoleLog toConsoleLog(Epoch epoch, byte[] tail) {
+        return new ConsoleLog(epoch, new String(tail, StandardCharsets.UTF_8));
     }
 
-    private static Path folder(Path runDir) {
+    private static Path savedLogsDir(Path runDir) {
         return runDir.resolve("consoles");
     }
 
-    private static Epoch epoch(Path kept) {
-        var name = kept.getFileName().toString();
+    private static Epoch parseEpoch(Path savedLog) {
+        var name = savedLog.getFileName().toString();
         return new Epoch(Long.parseLong(name.substring(name.lastIndexOf('e') + 1)));
     }
 
-    private static List<Path> kept(Path folder, VmName vm) throws IOException {
-        return kept(folder, Optional.of(vm));
+    private static List<Path> listSavedLogs(Path directory, VmName vm) throws IOException {
+        return listSavedLogs(directory, Optional.of(vm));
     }
 
     /** The newest first. */
-    private static List<Path> kept(Path folder, Optional<VmName> vm) throws IOException {
-        if (!Files.isDirectory(folder)) {
+    private static List<Path> listSavedLogs(Path directory, Optional<VmName> vm) throws IOException {
+        if (!Files.isDirectory(directory)) {
             return List.of();
         }
-        try (var files = Files.list(folder)) {
-            return files.filter(file -> isOf(file, vm))
-                    .sorted(Comparator.comparing(ConsoleLogs::written).reversed())
+        try (var files = Files.list(directory)) {
+            return files.filter(file -> isSavedLogOf(file, vm))
+                    .sorted(Comparator.comparing(ConsoleLogs::lastModified).reversed())
                     .toList();
         }
     }
 
-    private static boolean isOf(Path file, Optional<VmName> vm) {
-        var name = KEPT.matcher(file.getFileName().toString());
+    private static boolean isSavedLogOf(Path file, Optional<VmName> vm) {
+        var name = SAVED_LOG_NAME.matcher(file.getFileName().toString());
         return name.matches() && vm.map(VmName::value).orElse(name.group(1)).equals(name.group(1));
     }
 
-    private static FileTime written(Path file) {
+    private static FileTime lastModified(Path file) {
         try {
             return Files.getLastModifiedTime(file);
         } catch (IOException e) {
@@ -124,24 +124,24 @@ public final class ConsoleLogs {
     }
 
     /** With what was before it, when it was shortened a moment ago. */
-    private static byte[] end(Path log) throws IOException {
-        var end = end(log, ConsoleLog.MOST);
-        if (end.length == ConsoleLog.MOST) {
-            return end;
+    private static byte[] readTail(Path log) throws IOException {
+        var tail = readTail(log, ConsoleLog.MAX_BYTES);
+        if (tail.length == ConsoleLog.MAX_BYTES) {
+            return tail;
         }
-        var before = end(ReplicaLogs.before(log), ConsoleLog.MOST - end.length);
-        return ByteBuffer.allocate(before.length + end.length).put(before).put(end).array();
+        var rotatedTail = readTail(ReplicaLogRotator.rotatedFile(log), ConsoleLog.MAX_BYTES - tail.length);
+        return ByteBuffer.allocate(rotatedTail.length + tail.length).put(rotatedTail).put(tail).array();
     }
 
-    private static byte[] end(Path file, int most) throws IOException {
+    private static byte[] readTail(Path file, int maxBytes) throws IOException {
         if (!Files.exists(file)) {
             return new byte[0];
         }
-        try (var from = FileChannel.open(file)) {
-            var size = from.size();
-            var bytes = ByteBuffer.allocate((int) Math.min(most, size));
-            from.position(size - bytes.capacity());
-            while (bytes.hasRemaining() && from.read(bytes) >= 0) {
+        try (var channel = FileChannel.open(file)) {
+            var size = channel.size();
+            var bytes = ByteBuffer.allocate((int) Math.min(maxBytes, size));
+            channel.position(size - bytes.capacity());
+            while (bytes.hasRemaining() && channel.read(bytes) >= 0) {
                 // Until it is full, or the file was shortened.
             }
             return Arrays.copyOf(bytes.array(), bytes.position());

@@ -18,35 +18,35 @@ public final class DiskNodes {
     private DiskNodes() {}
 
     /** Whether the daemon must close the disk before QEMU opens it. */
-    public static boolean isHandedOver(DiskSpec disk) {
+    public static boolean isHandedOverToQemu(DiskSpec disk) {
         return disk.fastPath() && disk.kind() != DiskKind.MIRRORED && !disk.readOnly();
     }
 
     /** The daemon's nodes, from the file up. */
-    static List<ObjectNode> served(DiskSpec disk, int k, Path path) {
+    static List<ObjectNode> forStorageDaemon(DiskSpec disk, int index, Path path) {
         return List.of(
-                file(disk, "file" + k, path),
-                lock(disk, k).put("image", "file" + k),
-                node(disk, DiskFiles.format(disk), "leg" + k).put("file", "lock" + k));
+                fileNode(disk, "file" + index, path),
+                lockNode(disk, index).put("image", "file" + index),
+                node(disk, DiskFiles.format(disk), "leg" + index).put("file", "lock" + index));
     }
 
     /** QEMU's node for a disk on the fast path. */
-    static ObjectNode direct(String name, DiskSpec disk, int k, Path path) {
+    static ObjectNode forFastPath(String name, DiskSpec disk, int index, Path path) {
         if (disk.kind() == DiskKind.MIRRORED) {
-            return file(disk, name, path).put("locking", "off");
+            return fileNode(disk, name, path).put("locking", "off");
         }
         return node(disk, DiskFiles.format(disk), name)
-                .set("file", lock(disk, k).set("image", file(disk, "file" + k, path)));
+                .set("file", lockNode(disk, index).set("image", fileNode(disk, "file" + index, path)));
     }
 
-    private static ObjectNode file(DiskSpec disk, String name, Path path) {
-        boolean isDirect = DiskFiles.bypassesCache(path);
+    private static ObjectNode fileNode(DiskSpec disk, String name, Path path) {
+        boolean useDirectIo = DiskFiles.supportsDirectIo(path);
         var file = node(disk, "file", name).put("filename", path.toString());
         // Without locks a second writer goes unseen; an overlay is nobody else's.
         file.put("locking", disk.kind() == DiskKind.EPHEMERAL ? "auto" : "on");
         // Never io_uring: its writes can outlive a killed process (safety.md 6, 19).
-        file.put("aio", isDirect ? "native" : "threads");
-        file.putObject("cache").put("direct", isDirect);
+        file.put("aio", useDirectIo ? "native" : "threads");
+        file.putObject("cache").put("direct", useDirectIo);
         if (disk.preallocate()) {
             file.put("discard", "ignore");
         } else if (disk.kind() == DiskKind.MIRRORED) {
@@ -60,8 +60,8 @@ public final class DiskNodes {
      * An NBD export shares its file with other writers, and so does raw above it: two servers would
      * both get a "lock" on the same file. This filter refuses to share, and does nothing else.
      */
-    private static ObjectNode lock(DiskSpec disk, int k) {
-        var node = node(disk, "blkdebug", "lock" + k);
+    private static ObjectNode lockNode(DiskSpec disk, int index) {
+        var node = node(disk, "blkdebug", "lock" + index);
         node.putArray("unshare-child-perms").add("write").add("resize");
         return node;
     }

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.belay.model.NicSpec;
-import dev.belay.replica.GuestLine;
+import dev.belay.replica.GuestChannel;
 import dev.belay.replica.HypervisorException;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -14,14 +14,14 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /** The addresses that a guest's agent tells for the VM's network cards, as a list in JSON. */
-record GuestAddresses(ByteArrayInputStream json) implements GuestLine {
+record GuestAddresses(ByteArrayInputStream json) implements GuestChannel {
     /** A guest may say anything, and people's terminals show this. */
     private static final Pattern ADDRESS = Pattern.compile("[0-9a-fA-F.:]{2,45}");
 
-    private static final int MOST_OF_A_CARD = 32;
+    private static final int MAX_ADDRESSES_PER_NIC = 32;
 
     /** Whoever asked waits longer, and so hears that no agent answers. */
-    private static final Duration LIMIT = Duration.ofSeconds(3);
+    private static final Duration AGENT_TIMEOUT = Duration.ofSeconds(3);
 
     /** Blocks. */
     static GuestAddresses of(Replica replica) {
@@ -32,10 +32,10 @@ record GuestAddresses(ByteArrayInputStream json) implements GuestLine {
                             .formatted(spec.name()),
                     false);
         }
-        try (var agent = GuestAgent.meet(replica.files().agent(), LIMIT)) {
-            var told = ofCards(spec.nics(), agent.cards());
+        try (var agent = GuestAgent.connect(replica.files().agentSocket(), AGENT_TIMEOUT)) {
+            var addresses = addressesByNic(spec.nics(), agent.networkInterfaces());
             return new GuestAddresses(
-                    new ByteArrayInputStream(told.toString().getBytes(StandardCharsets.UTF_8)));
+                    new ByteArrayInputStream(addresses.toString().getBytes(StandardCharsets.UTF_8)));
         } catch (IOException e) {
             throw new HypervisorException(
                     "The guest agent of '%s' did not report any addresses; check that qemu-guest-agent is running in the guest"
@@ -45,25 +45,25 @@ record GuestAddresses(ByteArrayInputStream json) implements GuestLine {
     }
 
     /** Leaves out the guest's own devices, such as loopback and the bridges of its containers. */
-    static ArrayNode ofCards(List<NicSpec> nics, JsonNode told) {
-        var cards = JsonNodeFactory.instance.arrayNode();
+    static ArrayNode addressesByNic(List<NicSpec> nics, JsonNode guestInterfaces) {
+        var result = JsonNodeFactory.instance.arrayNode();
         for (var nic : nics) {
             var addresses =
-                    cards.addObject()
+                    result.addObject()
                             .put("bridge", nic.bridge())
                             .put("mac", nic.mac())
                             .putArray("addresses");
-            told.valueStream()
-                    .filter(card ->
-                            card.path("hardware-address").asText().equalsIgnoreCase(nic.mac()))
-                    .flatMap(card -> card.path("ip-addresses").valueStream())
+            guestInterfaces.valueStream()
+                    .filter(guestInterface ->
+                            guestInterface.path("hardware-address").asText().equalsIgnoreCase(nic.mac()))
+                    .flatMap(guestInterface -> guestInterface.path("ip-addresses").valueStream())
                     // Windows writes the card's number behind some of them.
-                    .map(one -> one.path("ip-address").asText().replaceFirst("%.*", ""))
+                    .map(entry -> entry.path("ip-address").asText().replaceFirst("%.*", ""))
                     .filter(address -> ADDRESS.matcher(address).matches())
-                    .limit(MOST_OF_A_CARD)
+                    .limit(MAX_ADDRESSES_PER_NIC)
                     .forEach(addresses::add);
         }
-        return cards;
+        return result;
     }
 
     @Override

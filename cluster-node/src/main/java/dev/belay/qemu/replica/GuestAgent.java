@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.input.Mappers;
-import dev.belay.qemu.qmp.QmpLines;
+import dev.belay.qemu.qmp.QmpLineReader;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -27,52 +27,52 @@ final class GuestAgent implements AutoCloseable {
     private static final ObjectMapper JSON = Mappers.PLAIN;
 
     /** An emulated guest may take a second to start the program that an order needs. */
-    private static final Duration LIMIT = Duration.ofSeconds(10);
+    private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(10);
 
     /** So many lines may be left from earlier talks that were given up. */
-    private static final int MOST_OLD_LINES = 100;
+    private static final int MAX_STALE_LINES = 100;
 
-    private static final int LONGEST_LINE = 64 * 1024;
+    private static final int MAX_LINE_BYTES = 64 * 1024;
 
     private final SocketChannel channel;
-    private final QmpLines lines;
-    private final Duration greeting;
-    private final Duration limit;
-    private volatile boolean greeted;
+    private final QmpLineReader lines;
+    private final Duration handshakeTimeout;
+    private final Duration sessionTimeout;
+    private volatile boolean handshakeDone;
 
-    private GuestAgent(SocketChannel channel, Duration greeting, Duration limit) {
-        this.greeting = greeting;
-        this.limit = limit;
+    private GuestAgent(SocketChannel channel, Duration handshakeTimeout, Duration sessionTimeout) {
+        this.handshakeTimeout = handshakeTimeout;
+        this.sessionTimeout = sessionTimeout;
         this.channel = channel;
-        this.lines = new QmpLines(channel, LONGEST_LINE);
+        this.lines = new QmpLineReader(channel, MAX_LINE_BYTES);
     }
 
     /** Fails when no agent answers. */
-    static GuestAgent meet(Path socket) throws IOException {
-        return meet(socket, LIMIT);
+    static GuestAgent connect(Path socket) throws IOException {
+        return connect(socket, DEFAULT_TIMEOUT);
     }
 
     /**
-     * @param limit of the whole talk
+     * @param sessionTimeout of the whole talk
      */
-    static GuestAgent meet(Path socket, Duration limit) throws IOException {
-        return meet(socket, limit, limit);
+    static GuestAgent connect(Path socket, Duration sessionTimeout) throws IOException {
+        return connect(socket, sessionTimeout, sessionTimeout);
     }
 
     /**
-     * @param greeting the time for the agent's first answer
+     * @param handshakeTimeout the time for the agent's first answer
      */
-    static GuestAgent meet(Path socket, Duration greeting, Duration limit) throws IOException {
+    static GuestAgent connect(Path socket, Duration handshakeTimeout, Duration sessionTimeout) throws IOException {
         var channel = SocketChannel.open(StandardProtocolFamily.UNIX);
-        var agent = new GuestAgent(channel, greeting, limit);
-        CompletableFuture.delayedExecutor(limit.toMillis(), TimeUnit.MILLISECONDS)
+        var agent = new GuestAgent(channel, handshakeTimeout, sessionTimeout);
+        CompletableFuture.delayedExecutor(sessionTimeout.toMillis(), TimeUnit.MILLISECONDS)
                 .execute(agent::close);
-        CompletableFuture.delayedExecutor(greeting.toMillis(), TimeUnit.MILLISECONDS)
-                .execute(agent::closeUnlessGreeted);
+        CompletableFuture.delayedExecutor(handshakeTimeout.toMillis(), TimeUnit.MILLISECONDS)
+                .execute(agent::closeIfHandshakePending);
         try {
             channel.connect(UnixDomainSocketAddress.of(socket));
-            agent.greet();
-            agent.greeted = true;
+            agent.handshake();
+            agent.handshakeDone = true;
             return agent;
         } catch (IOException | RuntimeException e) {
             agent.close();
@@ -80,18 +80,18 @@ final class GuestAgent implements AutoCloseable {
         }
     }
 
-    private void closeUnlessGreeted() {
-        if (!greeted) {
+    private void closeIfHandshakePending() {
+        if (!handshakeDone) {
             close();
         }
     }
 
     /** Passes over what is left of earlier talks. */
-    private void greet() throws IOException {
-        long number = ThreadLocalRandom.current().nextLong(1, Integer.MAX_VALUE);
-        send("guest-sync", JSON.createObjectNode().put("id", number));
-        for (var line = 0; line < MOST_OLD_LINES; line++) {
-            if (next().path("return").asLong() == number) {
+    private void handshake() throws IOException {
+        long syncId = ThreadLocalRandom.current().nextLong(1, Integer.MAX_VALUE);
+        send("guest-sync", JSON.createObjectNode().put("id", syncId));
+        for (var line = 0; line < MAX_STALE_LINES; line++) {
+            if (readReply().path("return").asLong() == syncId) {
                 return;
             }
         }
@@ -101,13 +101,13 @@ final class GuestAgent implements AutoCloseable {
     /** The guest's own time. */
     Instant time() throws IOException {
         send("guest-get-time", JSON.createObjectNode());
-        return Instant.EPOCH.plusNanos(next().path("return").asLong());
+        return Instant.EPOCH.plusNanos(readReply().path("return").asLong());
     }
 
     void setTime(Instant now) throws IOException {
         long nanos = Math.addExact(now.getEpochSecond() * 1_000_000_000L, now.getNano());
         send("guest-set-time", JSON.createObjectNode().put("time", nanos));
-        var reply = next();
+        var reply = readReply();
         if (!reply.has("return")) {
             throw new IOException(
                     "the request to set the clock was refused: "
@@ -117,68 +117,68 @@ final class GuestAgent implements AutoCloseable {
 
     /** Lets file systems write down all that they have, and hold back what follows. */
     void freeze() throws IOException {
-        var reply = order("guest-fsfreeze-freeze");
+        var reply = execute("guest-fsfreeze-freeze");
         if (!reply.has("return")) {
-            throw refused(reply);
+            throw refusalException(reply);
         }
     }
 
     /** Does nothing if none is frozen, also where the agent may neither freeze nor thaw them. */
     void thaw() throws IOException {
-        var reply = order("guest-fsfreeze-thaw");
+        var reply = execute("guest-fsfreeze-thaw");
         if (!reply.has("return") && isFrozen()) {
-            throw refused(reply);
+            throw refusalException(reply);
         }
     }
 
     /** Whether this agent has frozen them; false where it cannot. */
     boolean isFrozen() throws IOException {
         send("guest-fsfreeze-status", JSON.createObjectNode());
-        return next().path("return").asText().equals("frozen");
+        return readReply().path("return").asText().equals("frozen");
     }
 
     /** Has the guest switch itself off. An agent that does it answers nothing. */
     void shutDown() throws IOException {
         send("guest-shutdown", JSON.createObjectNode());
         // QEMU drops what it has not handed on when the line is closed, so wait for an answer.
-        greet();
+        handshake();
     }
 
     /** The guest's network cards, as the agent lists them. */
-    JsonNode cards() throws IOException {
-        var reply = order("guest-network-get-interfaces");
+    JsonNode networkInterfaces() throws IOException {
+        var reply = execute("guest-network-get-interfaces");
         if (!reply.has("return")) {
-            throw refused(reply);
+            throw refusalException(reply);
         }
         return reply.path("return");
     }
 
-    private JsonNode order(String command) throws IOException {
+    private JsonNode execute(String command) throws IOException {
         send(command, JSON.createObjectNode());
-        return next();
+        return readReply();
     }
 
-    private static IOException refused(JsonNode reply) {
+    private static IOException refusalException(JsonNode reply) {
         return new IOException("request refused: " + reply.path("error").path("desc").asText());
     }
 
     private void send(String command, ObjectNode arguments) throws IOException {
-        var order = JSON.createObjectNode().put("execute", command).set("arguments", arguments);
-        var bytes = ByteBuffer.wrap((order + "\n").getBytes(StandardCharsets.UTF_8));
+        var request = JSON.createObjectNode().put("execute", command).set("arguments", arguments);
+        var bytes = ByteBuffer.wrap((request + "\n").getBytes(StandardCharsets.UTF_8));
         while (bytes.hasRemaining()) {
             channel.write(bytes);
         }
     }
 
-    private JsonNode next() throws IOException {
+    private JsonNode readReply() throws IOException {
         try {
-            var line = lines.next();
+            var line = lines.readLine();
             if (line != null) {
                 return JSON.readTree(line);
             }
         } catch (AsynchronousCloseException e) {
             throw new IOException(
-                    "no response within " + (greeted ? limit : greeting).toSeconds() + " s", e);
+                    "no response within " + (handshakeDone ? sessionTimeout : handshakeTimeout).toSeconds() + " s", e);
         }
         throw new IOException("connection closed");
     }

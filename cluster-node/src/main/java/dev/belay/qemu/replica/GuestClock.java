@@ -1,7 +1,7 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.model.GuestSystem;
-import dev.belay.os.Waiting;
+import dev.belay.model.GuestOs;
+import dev.belay.os.Await;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -17,39 +17,39 @@ import org.slf4j.event.Level;
  */
 final class GuestClock {
     private static final Logger log = LoggerFactory.getLogger(GuestClock.class);
-    private static final Duration LOOK = Duration.ofMillis(100);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
     /** The agent is left alone for so long after it has set the clock, as others need it, too. */
-    private static final Duration REST = Duration.ofMillis(500);
+    private static final Duration MIN_CORRECTION_INTERVAL = Duration.ofMillis(500);
 
     /** The clock is set when it is so much behind. */
-    private static final Duration MOST_BEHIND = Duration.ofMillis(400);
+    private static final Duration MAX_UNCORRECTED_LAG = Duration.ofMillis(400);
 
     /**
      * No agent answers while a guest boots, and never where it has none. One that has come up is
      * not asked for so long, while the clock falls behind.
      */
-    private static final Duration LONGEST_PAUSE = Duration.ofSeconds(5);
+    private static final Duration MAX_BACKOFF = Duration.ofSeconds(5);
 
     /** People are told of a clock that has lost so much. */
-    private static final Duration WORTH_TELLING = Duration.ofSeconds(1);
+    private static final Duration MIN_REPORTED_LAG = Duration.ofSeconds(1);
 
     /** Kerberos tolerates five minutes, and time zones differ by more. */
-    private static final Duration FAR_AHEAD = Duration.ofMinutes(4);
+    private static final Duration MAX_WINDOWS_CLOCK_AHEAD = Duration.ofMinutes(4);
 
     private final Replica replica;
-    private final AtomicBoolean kept = new AtomicBoolean();
+    private final AtomicBoolean started = new AtomicBoolean();
 
     /** Since when the guest stands, on System.nanoTime; 0: it runs. */
-    private long stoppedAt;
+    private long pausedAtNanos;
 
-    private long behindNanos;
+    private long lagNanos;
 
     /** Whether nobody here knows how right the clock is, as after a move. */
-    private boolean unknown = true;
+    private boolean lagUnknown = true;
 
     /** Whether the agent failed the last time that it was asked. */
-    private volatile boolean failedBefore;
+    private volatile boolean lastCorrectionFailed;
 
     GuestClock(Replica replica) {
         this.replica = replica;
@@ -57,41 +57,41 @@ final class GuestClock {
 
     synchronized void onEvent(String name, long now) {
         if (name.equals("STOP")) {
-            stoppedAt = now;
-        } else if (name.equals("RESUME") && stoppedAt != 0) {
-            behindNanos += now - stoppedAt;
-            stoppedAt = 0;
+            pausedAtNanos = now;
+        } else if (name.equals("RESUME") && pausedAtNanos != 0) {
+            lagNanos += now - pausedAtNanos;
+            pausedAtNanos = 0;
         } else if (name.equals("RESET")) {
             // A guest that boots takes its time from its server.
-            behindNanos = 0;
+            lagNanos = 0;
         }
     }
 
     /** Tells what the clock has lost, if that is a second or more and the agent fails. */
     Optional<Duration> lag() {
-        var lag = Duration.ofNanos(behindNow());
-        return failedBefore && lag.compareTo(WORTH_TELLING) >= 0
+        var lag = Duration.ofNanos(currentLagNanos());
+        return lastCorrectionFailed && lag.compareTo(MIN_REPORTED_LAG) >= 0
                 ? Optional.of(lag)
                 : Optional.empty();
     }
 
     /** Looks after the clock from here on, until the replica has ended. Returns at once. */
-    void keep() {
-        if (replica.manifest().spec().guestAgent() && kept.compareAndSet(false, true)) {
-            Thread.ofVirtual().name("clock-" + replica.right().vm()).start(this::run);
+    void start() {
+        if (replica.manifest().spec().guestAgent() && started.compareAndSet(false, true)) {
+            Thread.ofVirtual().name("clock-" + replica.runRight().vm()).start(this::run);
         }
     }
 
     private void run() {
-        var pause = LOOK;
-        var rest = REST;
-        while (Waiting.millis(pause.toMillis()) && !replica.isReleased() && !replica.isEnded()) {
-            pause = LOOK;
-            if (!replica.leadsGuest()) {
-                followed();
-            } else if (isDue()) {
-                rest = set() ? REST : longer(rest);
-                pause = rest;
+        var delay = POLL_INTERVAL;
+        var backoff = MIN_CORRECTION_INTERVAL;
+        while (Await.sleepMillis(delay.toMillis()) && !replica.isDetached() && !replica.hasTerminated()) {
+            delay = POLL_INTERVAL;
+            if (!replica.hasActiveGuest()) {
+                markLagUnknown();
+            } else if (isCorrectionDue()) {
+                backoff = tryCorrect() ? MIN_CORRECTION_INTERVAL : nextBackoff(backoff);
+                delay = backoff;
             }
         }
     }
@@ -100,44 +100,44 @@ final class GuestClock {
      * The clock is that of the guest on another server, until this one takes over. That server
      * makes up for the pauses.
      */
-    synchronized void followed() {
-        unknown = true;
-        behindNanos = 0;
+    synchronized void markLagUnknown() {
+        lagUnknown = true;
+        lagNanos = 0;
     }
 
-    private synchronized boolean isDue() {
-        return stoppedAt == 0 && (unknown || behindNanos > MOST_BEHIND.toNanos());
+    private synchronized boolean isCorrectionDue() {
+        return pausedAtNanos == 0 && (lagUnknown || lagNanos > MAX_UNCORRECTED_LAG.toNanos());
     }
 
-    private static Duration longer(Duration pause) {
-        var twice = pause.multipliedBy(2);
-        return twice.compareTo(LONGEST_PAUSE) < 0 ? twice : LONGEST_PAUSE;
+    private static Duration nextBackoff(Duration delay) {
+        var doubled = delay.multipliedBy(2);
+        return doubled.compareTo(MAX_BACKOFF) < 0 ? doubled : MAX_BACKOFF;
     }
 
-    private boolean set() {
-        long before = behindNow();
-        try (var agent = GuestAgent.meet(replica.files().agent())) {
+    private boolean tryCorrect() {
+        long correctedLagNanos = currentLagNanos();
+        try (var agent = GuestAgent.connect(replica.files().agentSocket())) {
             if (agent.isFrozen()) {
-                if (replica.isQuiet()) {
+                if (replica.isFreezeInProgress()) {
                     return true;
                 }
                 // Whoever froze it has died, or the guest has moved here meanwhile.
                 agent.thaw();
-                log.warn("{}: thawed file systems that had been left frozen", replica.right());
+                log.warn("{}: thawed file systems that had been left frozen", replica.runRight());
             }
-            if (isWrong(replica.manifest().spec().system(), agent.time(), Instant.now())) {
+            if (needsCorrection(replica.manifest().spec().guestOs(), agent.time(), Instant.now())) {
                 agent.setTime(Instant.now());
             }
-            corrected(before);
-            failedBefore = false;
+            onCorrected(correctedLagNanos);
+            lastCorrectionFailed = false;
             return true;
         } catch (IOException e) {
-            log.atLevel(failedBefore ? Level.DEBUG : Level.INFO)
+            log.atLevel(lastCorrectionFailed ? Level.DEBUG : Level.INFO)
                     .log(
                             "{}: the guest clock may be behind because the guest agent did not set it: {}",
-                            replica.right(),
+                            replica.runRight(),
                             e.getMessage());
-            failedBefore = true;
+            lastCorrectionFailed = true;
             return false;
         }
     }
@@ -146,18 +146,18 @@ final class GuestClock {
      * A guest that is ahead knows the time from somewhere else, unless it is Windows and has read
      * its hardware clock in the wrong time zone.
      */
-    static boolean isWrong(GuestSystem system, Instant guest, Instant now) {
-        return guest.isBefore(now)
-                || (system == GuestSystem.WINDOWS && guest.isAfter(now.plus(FAR_AHEAD)));
+    static boolean needsCorrection(GuestOs os, Instant guestTime, Instant now) {
+        return guestTime.isBefore(now)
+                || (os == GuestOs.WINDOWS && guestTime.isAfter(now.plus(MAX_WINDOWS_CLOCK_AHEAD)));
     }
 
-    private synchronized long behindNow() {
-        return behindNanos;
+    private synchronized long currentLagNanos() {
+        return lagNanos;
     }
 
     /** What the clock lost meanwhile counts for the next time. A reset may have cleared it all. */
-    private synchronized void corrected(long before) {
-        behindNanos = Math.max(0, behindNanos - before);
-        unknown = false;
+    private synchronized void onCorrected(long correctedLagNanos) {
+        lagNanos = Math.max(0, lagNanos - correctedLagNanos);
+        lagUnknown = false;
     }
 }

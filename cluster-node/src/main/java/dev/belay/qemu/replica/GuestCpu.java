@@ -27,14 +27,14 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
     static final String BASE_MODEL = "qemu64";
 
     /** The enlightenments of every Windows VM. */
-    static final String BASIC_HYPER_V = ",hv_relaxed=on,hv_vapic=on,hv_spinlocks=0x1fff,hv_time=on";
+    static final String BASIC_HYPER_V_OPTIONS = ",hv_relaxed=on,hv_vapic=on,hv_spinlocks=0x1fff,hv_time=on";
 
-    private static final Path CPUS = Path.of("/proc/cpuinfo");
+    private static final Path CPU_INFO = Path.of("/proc/cpuinfo");
 
     /** Models that give the guest what the server has. */
-    private static final Set<String> OWN = Set.of("host", "max");
+    private static final Set<String> HOST_MODELS = Set.of("host", "max");
 
-    private static final Pattern NAME = Pattern.compile("model name\\s*:\\s*");
+    private static final Pattern MODEL_NAME_PREFIX = Pattern.compile("model name\\s*:\\s*");
 
     private static final String QUERIES =
             """
@@ -53,7 +53,7 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
      * vendor, and QEMU drops the features that the server lacks. Blocks.
      */
     public static GuestCpu of(QemuSettings settings) {
-        return from(probe(settings, settings.cpu()), model(settings.cpu(), serversOwn()));
+        return from(probe(settings, settings.cpu()), describeModel(settings.cpu(), hostCpuName()));
     }
 
     /** Adds what only further probes reveal: the enlightenments and TSC scaling. Blocks. */
@@ -67,7 +67,7 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
         }
         // The probe asks for a lower rate, because KVM can imitate a higher one without scaling.
         // With a configured rate, QEMU rejects a guest that has another.
-        boolean scales =
+        boolean supportsTscScaling =
                 isKvm
                         && identity.tscKhz() > 0
                         && !settings.cpu().contains("tsc-freq")
@@ -76,16 +76,16 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
                                         BASE_MODEL
                                                 + ",tsc-frequency="
                                                 + identity.tscKhz() / 2 * 1000)
-                                .ok();
-        return new GuestCpu(accelerator, identity.withCapabilities(flags, scales));
+                                .isSuccess();
+        return new GuestCpu(accelerator, identity.withCapabilities(flags, supportsTscScaling));
     }
 
     private static boolean refusesHyperV(QemuSettings settings) {
-        var result = probe(settings, BASE_MODEL + BASIC_HYPER_V + enable(CpuFlags.HYPER_V));
+        var result = probe(settings, BASE_MODEL + BASIC_HYPER_V_OPTIONS + optionsToEnable(CpuFlags.HYPER_V));
         return result.status() > 0 && result.output().matches("(?s).*Hyper-?V.*");
     }
 
-    static String enable(List<String> flags) {
+    static String optionsToEnable(List<String> flags) {
         return flags.stream().map(flag -> "," + flag + "=on").collect(Collectors.joining());
     }
 
@@ -93,7 +93,7 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
         var command =
                 new ArrayList<>(
                         List.of(
-                                settings.system().toString(),
+                                settings.qemuBinary().toString(),
                                 "-machine",
                                 settings.machine() + ",accel=" + settings.accel()));
         command.addAll(
@@ -103,29 +103,29 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
         if (!cpu.isBlank()) {
             command.addAll(List.of("-cpu", cpu));
         }
-        return Tool.run(settings.patience(), QUERIES, command);
+        return Tool.run(settings.timeout(), QUERIES, command);
     }
 
     /**
      * Returns QEMU's option for a VM's own CPU.
      *
-     * @param configured the server's setting, of which only a fixed TSC rate applies
+     * @param serverCpuSetting the server's setting, of which only a fixed TSC rate applies
      */
-    public static String option(String name, String configured) {
+    public static String cpuOption(String model, String serverCpuSetting) {
         var parts = new ArrayList<String>();
-        var level = CpuLevel.named(name);
-        parts.add(level.isPresent() ? BASE_MODEL : name);
-        level.ifPresent(known -> known.features().forEach(feature -> parts.add(feature + "=on")));
-        Stream.of(configured.split(",", -1))
+        var level = CpuLevel.fromName(model);
+        parts.add(level.isPresent() ? BASE_MODEL : model);
+        level.ifPresent(cpuLevel -> cpuLevel.features().forEach(feature -> parts.add(feature + "=on")));
+        Stream.of(serverCpuSetting.split(",", -1))
                 .filter(part -> part.startsWith("tsc-freq"))
                 .forEach(parts::add);
         return String.join(",", parts);
     }
 
-    static GuestCpu from(Tool.Result qemu, String model) {
+    static GuestCpu from(Tool.Result probeResult, String model) {
         var replies = StoredJson.MAPPER.createObjectNode();
         for (var line :
-                qemu.output().lines().filter(line -> line.startsWith("{\"return\"")).toList()) {
+                probeResult.output().lines().filter(line -> line.startsWith("{\"return\"")).toList()) {
             try {
                 var reply = StoredJson.MAPPER.readTree(line);
                 replies.set(reply.path("id").asText(), reply.get("return"));
@@ -137,9 +137,9 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
             throw new HypervisorException(
                     "QEMU cannot create a guest CPU: "
                             + new Tool.Result(
-                                            qemu.status(),
-                                            qemu.output().replaceAll("(?m)^\\{.*\\R", ""))
-                                    .complaint(),
+                                            probeResult.status(),
+                                            probeResult.output().replaceAll("(?m)^\\{.*\\R", ""))
+                                    .errorMessage(),
                     true);
         }
         var features =
@@ -164,26 +164,26 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
                         false));
     }
 
-    static String model(String configured, String serversOwn) {
-        if (configured.isBlank()) {
+    static String describeModel(String serverCpuSetting, String hostCpuName) {
+        if (serverCpuSetting.isBlank()) {
             return CpuIdentity.DEFAULT_MODEL;
         }
-        return OWN.contains(configured.split(",", 2)[0].strip())
-                ? configured + " (" + serversOwn + ")"
-                : configured;
+        return HOST_MODELS.contains(serverCpuSetting.split(",", 2)[0].strip())
+                ? serverCpuSetting + " (" + hostCpuName + ")"
+                : serverCpuSetting;
     }
 
-    private static String serversOwn() {
-        try (var lines = Files.lines(CPUS)) {
-            return name(lines);
+    private static String hostCpuName() {
+        try (var lines = Files.lines(CPU_INFO)) {
+            return parseModelName(lines);
         } catch (IOException e) {
-            return name(Stream.empty());
+            return parseModelName(Stream.empty());
         }
     }
 
-    static String name(Stream<String> cpuInfo) {
-        return cpuInfo.filter(line -> NAME.matcher(line).lookingAt())
-                .map(line -> NAME.matcher(line).replaceFirst("").strip())
+    static String parseModelName(Stream<String> cpuInfo) {
+        return cpuInfo.filter(line -> MODEL_NAME_PREFIX.matcher(line).lookingAt())
+                .map(line -> MODEL_NAME_PREFIX.matcher(line).replaceFirst("").strip())
                 .findFirst()
                 .orElse("of unknown name");
     }

@@ -2,7 +2,7 @@ package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.CdromSpec;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.replica.HypervisorException;
@@ -26,36 +26,36 @@ import org.slf4j.LoggerFactory;
  */
 public final class GuestMedia {
     private static final Logger log = LoggerFactory.getLogger(GuestMedia.class);
-    private static final Duration LIMIT = Duration.ofSeconds(5);
-    private static final Pattern DRIVE =
-            Pattern.compile("(?:.*/)?" + QemuCommand.CD_DRIVE + "(\\d)");
+    private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);
+    private static final Pattern DRIVE_PATH =
+            Pattern.compile("(?:.*/)?" + QemuCommand.CD_DRIVE_ID_PREFIX + "(\\d)");
 
     private final Replica replica;
-    private final AtomicBoolean isAtWork = new AtomicBoolean();
+    private final AtomicBoolean changeInProgress = new AtomicBoolean();
 
     /** What was seen to be in the drives. */
-    private volatile List<CdromSpec> known = List.of();
+    private volatile List<CdromSpec> currentDrives = List.of();
 
-    private volatile Optional<String> trouble = Optional.empty();
+    private volatile Optional<String> problem = Optional.empty();
 
     GuestMedia(Replica replica) {
         this.replica = replica;
     }
 
     /** Why a drive does not have its medium; for people. */
-    public Optional<String> trouble() {
-        return trouble;
+    public Optional<String> problem() {
+        return problem;
     }
 
     /** Why another copy of the guest, made now, might read something else; for people. */
-    public Optional<String> whyNoCopy() {
-        return trouble()
+    public Optional<String> replicationObstacle() {
+        return problem()
                 .or(() ->
-                        isAtWork.get()
+                        changeInProgress.get()
                                 ? Optional.of("An ISO change is in progress")
-                                : known.stream()
+                                : currentDrives.stream()
                                         .flatMap(drive -> drive.image().stream())
-                                        .filter(path -> !isOpen(Path.of(path)))
+                                        .filter(path -> !isOpenInQemu(Path.of(path)))
                                         .findFirst()
                                         .map(path ->
                                                 "The file %s was replaced while it was in the VM's CD drive. Eject and reinsert it"
@@ -63,23 +63,23 @@ public final class GuestMedia {
     }
 
     /** Whether the guest reads what is at that path now. Nobody knows counts as yes. */
-    private boolean isOpen(Path medium) {
-        var process = replica.manifest().main().map(leashed -> leashed.program().pid());
-        if (process.isEmpty()) {
+    private boolean isOpenInQemu(Path iso) {
+        var pid = replica.manifest().mainProcess().map(process -> process.program().pid());
+        if (pid.isEmpty()) {
             return true;
         }
-        try (var open = Files.list(Path.of("/proc", process.get().toString(), "fd"))) {
-            var wanted = Files.readAttributes(medium, BasicFileAttributes.class).fileKey();
-            return open.anyMatch(file -> isAt(file, wanted));
+        try (var openFiles = Files.list(Path.of("/proc", pid.get().toString(), "fd"))) {
+            var fileKey = Files.readAttributes(iso, BasicFileAttributes.class).fileKey();
+            return openFiles.anyMatch(file -> hasFileKey(file, fileKey));
         } catch (IOException e) {
-            log.debug("Could not list the open files of {}", replica.right(), e);
+            log.debug("Could not list the open files of {}", replica.runRight(), e);
             return true;
         }
     }
 
-    private static boolean isAt(Path file, Object wanted) {
+    private static boolean hasFileKey(Path file, Object fileKey) {
         try {
-            return wanted.equals(Files.readAttributes(file, BasicFileAttributes.class).fileKey());
+            return fileKey.equals(Files.readAttributes(file, BasicFileAttributes.class).fileKey());
         } catch (IOException _) {
             // It was closed meanwhile.
             return false;
@@ -90,81 +90,81 @@ public final class GuestMedia {
      * Puts these media into the drives, unless they are there. Returns at once; whoever wants that
      * says it again and again, and so what failed is tried again.
      */
-    public void want(List<CdromSpec> drives) {
-        if (!drives.equals(known) && isAtWork.compareAndSet(false, true)) {
-            Thread.ofVirtual().name("media-" + replica.right().vm()).start(() -> change(drives));
+    public void reconcile(List<CdromSpec> drives) {
+        if (!drives.equals(currentDrives) && changeInProgress.compareAndSet(false, true)) {
+            Thread.ofVirtual().name("media-" + replica.runRight().vm()).start(() -> changeAll(drives));
         }
     }
 
-    private void change(List<CdromSpec> drives) {
+    private void changeAll(List<CdromSpec> drives) {
         // Until it is through, nobody knows what is in which drive.
-        known = List.of();
+        currentDrives = List.of();
         try {
-            var there = there();
-            for (int k = 0; k < drives.size(); k++) {
-                change(k, drives.get(k), Optional.ofNullable(there.get(k)));
+            var insertedNodes = queryInsertedNodes();
+            for (int index = 0; index < drives.size(); index++) {
+                changeDrive(index, drives.get(index), Optional.ofNullable(insertedNodes.get(index)));
             }
-            known = drives;
-            trouble = Optional.empty();
+            currentDrives = drives;
+            problem = Optional.empty();
         } catch (QmpException | HypervisorException e) {
-            var why = "Could not change the ISO in a CD drive: " + e.getMessage();
-            if (!trouble.equals(Optional.of(why))) {
-                log.warn("{}: {}", replica.right(), why);
+            var message = "Could not change the ISO in a CD drive: " + e.getMessage();
+            if (!problem.equals(Optional.of(message))) {
+                log.warn("{}: {}", replica.runRight(), message);
             }
-            trouble = Optional.of(why);
+            problem = Optional.of(message);
         } finally {
-            isAtWork.set(false);
+            changeInProgress.set(false);
         }
     }
 
     /** The nodes of the media that are in the drives, by the drives' numbers. */
-    private Map<Integer, String> there() {
-        var found = new HashMap<Integer, String>();
-        for (var device : Waiting.reply(client().execute("query-block", LIMIT))) {
-            var drive = DRIVE.matcher(device.path("qdev").asText());
+    private Map<Integer, String> queryInsertedNodes() {
+        var nodes = new HashMap<Integer, String>();
+        for (var device : Await.result(client().execute("query-block", COMMAND_TIMEOUT))) {
+            var drive = DRIVE_PATH.matcher(device.path("qdev").asText());
             if (drive.matches() && device.has("inserted")) {
-                found.put(
+                nodes.put(
                         Integer.parseInt(drive.group(1)),
                         device.path("inserted").path("node-name").asText());
             }
         }
-        return found;
+        return nodes;
     }
 
     /**
      * The guest is not asked: it may hold its drive shut, and is told that this was opened all the
      * same. A new medium is opened first, so that the old one stays if that cannot be.
      */
-    private void change(int k, CdromSpec drive, Optional<String> old) {
-        var medium = drive.image().map(path -> QemuCommand.medium(k, path));
-        var name = medium.map(node -> node.path("node-name").asText());
-        if (name.equals(old)) {
+    private void changeDrive(int index, CdromSpec drive, Optional<String> oldNode) {
+        var iso = drive.image().map(path -> QemuCommand.isoNode(index, path));
+        var newNode = iso.map(node -> node.path("node-name").asText());
+        if (newNode.equals(oldNode)) {
             return;
         }
         replica.files()
                 .grants(ReplicaFiles.Role.QEMU)
-                .set("medium", drive.image().map(Grant::read).stream().toList());
-        medium.ifPresent(node -> {
+                .set("medium", drive.image().map(AccessGrant::read).stream().toList());
+        iso.ifPresent(node -> {
             // An earlier try may have got so far.
             removeNode(node.path("node-name").asText());
             run("blockdev-add", node);
         });
-        run("blockdev-open-tray", drive(k).put("force", true));
-        if (old.isPresent()) {
-            run("blockdev-remove-medium", drive(k));
-            removeNode(old.get());
+        run("blockdev-open-tray", driveArguments(index).put("force", true));
+        if (oldNode.isPresent()) {
+            run("blockdev-remove-medium", driveArguments(index));
+            removeNode(oldNode.get());
         }
-        name.ifPresent(node -> run("blockdev-insert-medium", drive(k).put("node-name", node)));
-        run("blockdev-close-tray", drive(k));
+        newNode.ifPresent(node -> run("blockdev-insert-medium", driveArguments(index).put("node-name", node)));
+        run("blockdev-close-tray", driveArguments(index));
         log.info(
                 "{} now has {} in CD drive '{}'",
-                replica.right(),
+                replica.runRight(),
                 drive.image().orElse("nothing"),
                 drive.name());
     }
 
-    private static ObjectNode drive(int k) {
-        return QmpClient.arguments().put("id", QemuCommand.CD_DRIVE + k);
+    private static ObjectNode driveArguments(int index) {
+        return QmpClient.arguments().put("id", QemuCommand.CD_DRIVE_ID_PREFIX + index);
     }
 
     private void removeNode(String name) {
@@ -178,7 +178,7 @@ public final class GuestMedia {
     }
 
     private void run(String command, ObjectNode arguments) {
-        Waiting.reply(client().execute(command, arguments, LIMIT));
+        Await.result(client().execute(command, arguments, COMMAND_TIMEOUT));
     }
 
     private QmpClient client() {
@@ -187,7 +187,7 @@ public final class GuestMedia {
             throw QmpException.of(
                     QmpException.Kind.NOT_SENT,
                     "connect",
-                    "QEMU for " + replica.right() + " is not responding");
+                    "QEMU for " + replica.runRight() + " is not responding");
         }
         return client;
     }

@@ -1,6 +1,6 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.replica.GuestLine;
+import dev.belay.replica.GuestChannel;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
@@ -13,14 +13,14 @@ import java.nio.file.Path;
 import java.util.Arrays;
 
 /** A line to one of QEMU's sockets. */
-record GuestSocket(SocketChannel channel, GuestPauses pauses) implements GuestLine {
-    private static final int MOST_AT_ONCE = 32 * 1024;
+record GuestSocket(SocketChannel channel, GuestPauseTracker pauseTracker) implements GuestChannel {
+    private static final int MAX_READ_BYTES = 32 * 1024;
 
-    static GuestSocket connect(Path socket, GuestPauses pauses) throws IOException {
+    static GuestSocket connect(Path socket, GuestPauseTracker pauseTracker) throws IOException {
         var channel = SocketChannel.open(StandardProtocolFamily.UNIX);
         try {
             channel.connect(UnixDomainSocketAddress.of(socket));
-            return new GuestSocket(channel, pauses);
+            return new GuestSocket(channel, pauseTracker);
         } catch (IOException | RuntimeException e) {
             channel.close();
             throw e;
@@ -29,7 +29,7 @@ record GuestSocket(SocketChannel channel, GuestPauses pauses) implements GuestLi
 
     @Override
     public byte[] read() throws IOException {
-        var bytes = ByteBuffer.allocate(MOST_AT_ONCE);
+        var bytes = ByteBuffer.allocate(MAX_READ_BYTES);
         try {
             return channel.read(bytes) < 0
                     ? new byte[0]
@@ -41,14 +41,14 @@ record GuestSocket(SocketChannel channel, GuestPauses pauses) implements GuestLi
     }
 
     @Override
-    public void write(byte[] typed) throws IOException {
+    public void write(byte[] input) throws IOException {
         try {
-            pauses.await();
+            pauseTracker.awaitResume();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException();
         }
-        var bytes = ByteBuffer.wrap(typed);
+        var bytes = ByteBuffer.wrap(input);
         while (bytes.hasRemaining()) {
             channel.write(bytes);
         }

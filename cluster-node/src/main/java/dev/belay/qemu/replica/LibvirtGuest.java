@@ -2,8 +2,8 @@ package dev.belay.qemu.replica;
 
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
-import dev.belay.os.Waiting;
-import dev.belay.qemu.libvirt.Domain;
+import dev.belay.os.Await;
+import dev.belay.qemu.libvirt.LockedDomain;
 import dev.belay.qemu.libvirt.DomainCheck;
 import dev.belay.qemu.libvirt.StartDefinition;
 import dev.belay.qemu.libvirt.StartDirectory;
@@ -21,8 +21,8 @@ import java.util.Optional;
 /** The libvirt side of an adopted VM's instance (safety.md 31). Blocks. */
 public final class LibvirtGuest {
     private final Replica replica;
-    private String lastStatus = "";
-    private Optional<String> liveChange = Optional.empty();
+    private String lastStatusXml = "";
+    private Optional<String> externalChangeWarning = Optional.empty();
 
     LibvirtGuest(Replica replica) {
         this.replica = replica;
@@ -31,8 +31,8 @@ public final class LibvirtGuest {
     /**
      * Creates the start's directory. The link comes first, so that cleanup finds it after a crash.
      */
-    public StartDirectory prepare() throws IOException {
-        var directory = StartDirectory.next();
+    public StartDirectory createStartDirectory() throws IOException {
+        var directory = StartDirectory.random();
         var link = replica.files().libvirtLink();
         Files.deleteIfExists(link);
         Files.createSymbolicLink(link, directory.path());
@@ -47,65 +47,65 @@ public final class LibvirtGuest {
      */
     public ProcessId launchQemu(StartDirectory directory, List<String> arguments)
             throws IOException {
-        var marker = StartDefinition.MARKER + QemuCommand.option(replica.files().dir() + "/");
-        var line = new ArrayList<>(arguments);
-        line.addAll(List.of("-object", marker));
-        spec().flash()
-                .ifPresent(k -> line.addAll(List.of("-machine", "pflash1=" + QemuCommand.vd(k))));
+        var identityArg = StartDefinition.IDENTITY_ARG_PREFIX + QemuCommand.escapeOption(replica.files().dir() + "/");
+        var qemuArgs = new ArrayList<>(arguments);
+        qemuArgs.addAll(List.of("-object", identityArg));
+        spec().flashDiskIndex()
+                .ifPresent(diskIndex -> qemuArgs.addAll(List.of("-machine", "pflash1=" + QemuCommand.topNodeName(diskIndex))));
         create(
                 new StartDefinition(spec(), directory)
-                        .onQemu(replica.taps(), line)
-                        .withSerialLog(replica.files().serial()),
+                        .forQemu(replica.taps(), qemuArgs)
+                        .withSerialLog(replica.files().serialLog()),
                 directory);
-        var found =
-                Remains.under(replica.files().dir()).stream()
+        var candidates =
+                ReplicaCleaner.findProcessesUsing(replica.files().dir()).stream()
                         .filter(process ->
-                                Remains.arguments(Path.of("/proc/" + process.pid()))
-                                        .contains(marker))
+                                ReplicaCleaner.readArguments(Path.of("/proc/" + process.pid()))
+                                        .contains(identityArg))
                         .toList();
-        if (found.size() != 1) {
+        if (candidates.size() != 1) {
             throw new HypervisorException(
                     "Cannot identify the QEMU that libvirt started. The node must run on the server itself, not in a container.",
                     true);
         }
-        return found.getFirst();
+        return candidates.getFirst();
     }
 
     /** Otherwise libvirt's backups would copy the placeholders, and report success. */
     public static void closePlaceholders(QmpClient qmp, StartDirectory directory) {
-        var limit = Duration.ofSeconds(30);
-        Waiting.reply(qmp.execute("query-named-block-nodes", limit))
+        var timeout = Duration.ofSeconds(30);
+        Await.result(qmp.execute("query-named-block-nodes", timeout))
                 .valueStream()
                 .filter(node -> node.path("file").asText().startsWith(directory.path() + "/"))
                 .map(node -> node.path("node-name").asText())
                 // "libvirt-1-format" has to go before its child "libvirt-1-storage".
                 .sorted()
                 .forEach(name ->
-                        Waiting.reply(
+                        Await.result(
                                 qmp.execute(
                                         "blockdev-del",
                                         QmpClient.arguments().put("node-name", name),
-                                        limit)));
+                                        timeout)));
     }
 
     void create(StartDefinition definition, StartDirectory directory) throws IOException {
-        try (var domain = Domain.lock(spec().adopted().orElseThrow().uuid())) {
+        try (var domain = LockedDomain.lock(spec().adopted().orElseThrow().uuid())) {
             domain.define(spec());
             domain.createPaused(spec(), definition, directory);
         }
     }
 
-    /** See {@link DomainCheck#liveChange}. */
-    public synchronized Optional<String> liveChange() {
+    /** See {@link DomainCheck#externalChangeWarning}. */
+    public synchronized Optional<String> externalChangeWarning() {
         spec().adopted()
                 .ifPresent(adopted -> {
-                    var status = new Virsh(adopted.driver()).status(adopted.domain());
-                    if (!status.equals(lastStatus)) {
-                        liveChange = DomainCheck.liveChange(adopted, status);
-                        lastStatus = status;
+                    var statusXml = new Virsh(adopted.driver()).statusXml(adopted.domain());
+                    if (!statusXml.equals(lastStatusXml)) {
+                        externalChangeWarning = DomainCheck.externalChangeWarning(adopted, statusXml);
+                        lastStatusXml = statusXml;
                     }
                 });
-        return liveChange;
+        return externalChangeWarning;
     }
 
     private VmSpec spec() {
@@ -113,13 +113,13 @@ public final class LibvirtGuest {
     }
 
     /** Whether a domain of this VM may belong to an instance on this server. */
-    public static boolean exists(Path runDir, VmName vm) {
-        return ReplicaFiles.of(runDir, vm).stream().anyMatch(files -> files.libvirt().isPresent());
+    public static boolean mayHaveDomain(Path runDir, VmName vm) {
+        return ReplicaFiles.listForVm(runDir, vm).stream().anyMatch(files -> files.startDirectory().isPresent());
     }
 
     /** Removes what libvirt has of an instance, and makes a pending start fail. May be repeated. */
-    static void withdraw(ReplicaFiles files, VmSpec spec) {
-        var directory = files.libvirt();
+    static void cleanUp(ReplicaFiles files, VmSpec spec) {
+        var directory = files.startDirectory();
         if (directory.isEmpty()) {
             return;
         }

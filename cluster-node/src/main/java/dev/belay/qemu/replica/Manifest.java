@@ -1,8 +1,9 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.model.WireName;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmSpec;
-import dev.belay.qemu.host.Boot;
+import dev.belay.qemu.host.HostBoot;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.replica.ReplicaFiles.Role;
 import io.soabase.recordbuilder.core.RecordBuilder;
@@ -18,27 +19,27 @@ import java.util.Optional;
  * What a replica consists of. It is on disk before anything of the replica exists, and goes last,
  * so that a later process of the node finds all that an earlier one made.
  *
- * @param boot the kernel's id of the boot in which the processes were started
+ * @param bootId the kernel's id of the boot in which the processes were started
  * @param qemu absent until it was started, and of a mirror
  * @param storage the storage daemon; absent without disks or until it was started
  * @param nbdPort where the storage daemon listens; 0: not yet
  * @param overlays files to delete when the replica has ended
- * @param ended how it ended, in words; absent while it runs or nobody has looked
+ * @param exitReason how it ended, in words; absent while it runs or nobody has looked
  * @param tpm the TPM emulator; absent without a TPM or until it was started
  */
 @RecordBuilder
 public record Manifest(
-        RunRight right,
+        @WireName("right") RunRight runRight,
         VmSpec spec,
-        String boot,
+        @WireName("boot") String bootId,
         Phase phase,
-        Optional<Leashed> qemu,
-        Optional<Leashed> storage,
+        Optional<WatchedProcess> qemu,
+        Optional<WatchedProcess> storage,
         int nbdPort,
         List<String> taps,
         List<Path> overlays,
-        Optional<String> ended,
-        Optional<Leashed> tpm) {
+        @WireName("ended") Optional<String> exitReason,
+        Optional<WatchedProcess> tpm) {
 
     public enum Phase {
         /** Its guest has never run; of no use to anybody when the node finds it after a crash. */
@@ -50,7 +51,7 @@ public record Manifest(
     }
 
     /** A program and the leash that is its parent. */
-    public record Leashed(ProcessId program, ProcessId leash) {}
+    public record WatchedProcess(ProcessId program, @WireName("leash") ProcessId watchdog) {}
 
     public Manifest {
         taps = List.copyOf(taps);
@@ -58,12 +59,12 @@ public record Manifest(
     }
 
     public static Manifest starting(
-            RunRight right, VmSpec spec, List<String> taps, List<Path> overlays)
+            RunRight runRight, VmSpec spec, List<String> taps, List<Path> overlays)
             throws IOException {
         return new Manifest(
-                right,
+                runRight,
                 spec,
-                Boot.current(),
+                HostBoot.currentId(),
                 Phase.STARTING,
                 Optional.empty(),
                 Optional.empty(),
@@ -75,37 +76,37 @@ public record Manifest(
     }
 
     /** What it lives by: QEMU, or where a copy of disks is all there is, the storage daemon. */
-    public Optional<Leashed> main() {
+    public Optional<WatchedProcess> mainProcess() {
         return qemu.or(() -> storage);
     }
 
     /** Of one that runs: no guest, only a copy of its disks. */
-    boolean isHolder() {
+    boolean isMirror() {
         return qemu.isEmpty();
     }
 
     public Role mainRole() {
-        return isHolder() ? Role.STORAGE : Role.QEMU;
+        return isMirror() ? Role.STORAGE : Role.QEMU;
     }
 
-    /** What {@link #main} is, for people. */
-    public String program() {
+    /** What {@link #mainProcess} is, for people. */
+    public String mainProcessName() {
         if (spec.runsOnXen()) {
             return "the Xen guest";
         }
-        return isHolder() ? "the storage daemon" : "QEMU";
+        return isMirror() ? "the storage daemon" : "QEMU";
     }
 
-    public Manifest withQemu(Leashed started) {
-        return ManifestBuilder.builder(this).qemu(Optional.of(started)).build();
+    public Manifest withQemu(WatchedProcess process) {
+        return ManifestBuilder.builder(this).qemu(Optional.of(process)).build();
     }
 
-    public Manifest withTpm(Leashed started) {
-        return ManifestBuilder.builder(this).tpm(Optional.of(started)).build();
+    public Manifest withTpm(WatchedProcess process) {
+        return ManifestBuilder.builder(this).tpm(Optional.of(process)).build();
     }
 
-    public Manifest withStorage(Leashed started) {
-        return ManifestBuilder.builder(this).storage(Optional.of(started)).build();
+    public Manifest withStorage(WatchedProcess process) {
+        return ManifestBuilder.builder(this).storage(Optional.of(process)).build();
     }
 
     /** Its guest uses another server's disks: what serves its own is no part of it any more. */
@@ -114,17 +115,17 @@ public record Manifest(
     }
 
     /** They may not answer, ever. */
-    boolean hasLeftDisks() {
+    boolean hasAbandonedLocalDisks() {
         return storage.isEmpty() && nbdPort != 0;
     }
 
-    public Manifest withTaps(List<String> made) {
-        return ManifestBuilder.builder(this).taps(made).build();
+    public Manifest withTaps(List<String> newTaps) {
+        return ManifestBuilder.builder(this).taps(newTaps).build();
     }
 
     /** Of a copy of disks alone, before it gets its guest: that has other media by now. */
-    public Manifest withSpec(VmSpec changed) {
-        return ManifestBuilder.builder(this).spec(changed).build();
+    public Manifest withSpec(VmSpec newSpec) {
+        return ManifestBuilder.builder(this).spec(newSpec).build();
     }
 
     Manifest withoutQemu() {
@@ -139,20 +140,20 @@ public record Manifest(
         return ManifestBuilder.builder(this).phase(Phase.RUNNING).build();
     }
 
-    public Manifest toEnded(String how) {
-        return ManifestBuilder.builder(this).phase(Phase.ENDED).ended(Optional.of(how)).build();
+    public Manifest toEnded(String reason) {
+        return ManifestBuilder.builder(this).phase(Phase.ENDED).exitReason(Optional.of(reason)).build();
     }
 
     public static Optional<Manifest> read(Path file) throws IOException {
         return Files.exists(file)
                 ? Optional.of(
-                        StoredJson.MAPPER.readValue(file.toFile(), Manifest.class).ofThisBoot())
+                        StoredJson.MAPPER.readValue(file.toFile(), Manifest.class).withoutStaleProcesses())
                 : Optional.empty();
     }
 
     /** After a reboot the process numbers mean others, or nobody. */
-    private Manifest ofThisBoot() throws IOException {
-        return boot.equals(Boot.current())
+    private Manifest withoutStaleProcesses() throws IOException {
+        return bootId.equals(HostBoot.currentId())
                 ? this
                 : ManifestBuilder.builder(this)
                         .qemu(Optional.empty())
@@ -167,15 +168,15 @@ public record Manifest(
      * tells of outlasts the server's boot.
      */
     public void write(Path file) throws IOException {
-        var fresh = file.resolveSibling(file.getFileName() + ".tmp");
+        var tempFile = file.resolveSibling(file.getFileName() + ".tmp");
         // The specification may contain passwords.
-        if (Files.notExists(fresh)) {
+        if (Files.notExists(tempFile)) {
             Files.createFile(
-                    fresh,
+                    tempFile,
                     PosixFilePermissions.asFileAttribute(
                             PosixFilePermissions.fromString("rw-------")));
         }
-        Files.write(fresh, StoredJson.MAPPER.writeValueAsBytes(this));
-        Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
+        Files.write(tempFile, StoredJson.MAPPER.writeValueAsBytes(this));
+        Files.move(tempFile, file, StandardCopyOption.ATOMIC_MOVE);
     }
 }

@@ -15,30 +15,30 @@ import org.slf4j.LoggerFactory;
  */
 public final class PowerButton {
     private static final Logger log = LoggerFactory.getLogger(PowerButton.class);
-    private static final Duration AGAIN = Duration.ofSeconds(5);
+    private static final Duration RETRY_INTERVAL = Duration.ofSeconds(5);
 
     /** Whoever stands still for so long, for a copy that was lost say, does not go on by itself. */
-    private static final Duration STANDS = Duration.ofSeconds(30);
+    private static final Duration MAX_PAUSE = Duration.ofSeconds(30);
 
     private final Replica replica;
-    private final AtomicBoolean asksAgent = new AtomicBoolean();
+    private final AtomicBoolean agentRequestPending = new AtomicBoolean();
 
     /** Guarded by this. */
-    private Optional<TimeMark> end = Optional.empty();
+    private Optional<TimeMark> deadline = Optional.empty();
 
     PowerButton(Replica replica) {
         this.replica = replica;
     }
 
     /** Whoever presses it gives up then, if not earlier. Returns at once. */
-    public synchronized void within(Duration limit) {
-        if (end.isEmpty() || limit.compareTo(left()) < 0) {
-            end = Optional.of(TimeMark.after(limit));
+    public synchronized void shortenTimeout(Duration timeout) {
+        if (deadline.isEmpty() || timeout.compareTo(remainingTime()) < 0) {
+            deadline = Optional.of(TimeMark.after(timeout));
         }
     }
 
-    private synchronized Duration left() {
-        return end.orElseThrow().remaining();
+    private synchronized Duration remainingTime() {
+        return deadline.orElseThrow().remaining();
     }
 
     /**
@@ -46,51 +46,51 @@ public final class PowerButton {
      *
      * @return why it has to be killed, if it has; for people
      */
-    public Optional<String> press(Duration limit) {
-        var begun = TimeMark.now();
-        within(limit);
-        var ran = begun;
-        boolean stands = false;
-        for (var left = left(); left.isPositive() && !stands; left = left()) {
-            replica.powerDown();
-            if (replica.awaitEnd(left.compareTo(AGAIN) < 0 ? left : AGAIN)) {
+    public Optional<String> pressUntilPoweredOff(Duration timeout) {
+        var startNanos = TimeMark.now();
+        shortenTimeout(timeout);
+        var lastRunningNanos = startNanos;
+        boolean isPausedTooLong = false;
+        for (var remaining = remainingTime(); remaining.isPositive() && !isPausedTooLong; remaining = remainingTime()) {
+            replica.requestPowerOff();
+            if (replica.awaitExit(remaining.compareTo(RETRY_INTERVAL) < 0 ? remaining : RETRY_INTERVAL)) {
                 return Optional.empty();
             }
             var status = replica.guestStatus().orElse("");
-            if (status.equals(StandStill.SWITCHED_OFF)) {
+            if (status.equals(GuestStopMonitor.STATUS_SHUTDOWN)) {
                 // One in lockstep leaves its QEMU standing for whoever decides about both.
                 return Optional.empty();
             }
-            askAgent();
-            ran = status.equals("running") ? TimeMark.now() : ran;
-            stands = ran.isOlderThan(STANDS);
+            requestAgentShutdownAsync();
+            lastRunningNanos = status.equals("running") ? TimeMark.now() : lastRunningNanos;
+            isPausedTooLong = lastRunningNanos.isOlderThan(MAX_PAUSE);
         }
         return Optional.of(
                 "killed after %d s: the guest %s"
                         .formatted(
-                                begun.elapsed().plusMillis(500).toSeconds(),
-                                stands ? "was paused" : "did not shut down"));
+                                startNanos.elapsed().plusMillis(500).toSeconds(),
+                                isPausedTooLong ? "was paused" : "did not shut down"));
     }
 
     /** Returns at once: an agent that does not answer must not make the guest's time longer. */
-    private void askAgent() {
+    private void requestAgentShutdownAsync() {
         if (replica.manifest().spec().guestAgent()
-                && replica.leadsGuest()
-                && asksAgent.compareAndSet(false, true)) {
-            Thread.ofVirtual().name("shut-down-" + replica.right().vm()).start(this::talkToAgent);
+                && replica.hasActiveGuest()
+                && agentRequestPending.compareAndSet(false, true)) {
+            Thread.ofVirtual().name("shut-down-" + replica.runRight().vm()).start(this::requestAgentShutdown);
         }
     }
 
-    private void talkToAgent() {
-        try (var agent = GuestAgent.meet(replica.files().agent())) {
+    private void requestAgentShutdown() {
+        try (var agent = GuestAgent.connect(replica.files().agentSocket())) {
             agent.shutDown();
         } catch (IOException e) {
             log.debug(
                     "{}: the guest agent did not acknowledge the shutdown: {}",
-                    replica.right(),
+                    replica.runRight(),
                     e.getMessage());
         } finally {
-            asksAgent.set(false);
+            agentRequestPending.set(false);
         }
     }
 }

@@ -15,20 +15,20 @@ public record ProcessId(long pid, long startTicks) {
     /** Never alive. */
     static final ProcessId NONE = new ProcessId(0, 0);
 
-    private static final int STATE = 0;
-    private static final int START_TICKS = 19;
+    private static final int STATE_FIELD = 0;
+    private static final int START_TICKS_FIELD = 19;
 
     static Optional<ProcessId> of(long pid) {
-        return stat(pid).map(fields -> new ProcessId(pid, Long.parseLong(fields[START_TICKS])));
+        return readStat(pid).map(fields -> new ProcessId(pid, Long.parseLong(fields[START_TICKS_FIELD])));
     }
 
     /** Whether it can still do anything; a zombie cannot, once all its threads have ended. */
     public boolean isAlive() {
-        var fields = stat(pid);
-        if (fields.isEmpty() || Long.parseLong(fields.get()[START_TICKS]) != startTicks) {
+        var fields = readStat(pid);
+        if (fields.isEmpty() || Long.parseLong(fields.get()[START_TICKS_FIELD]) != startTicks) {
             return false;
         }
-        var state = fields.get()[STATE];
+        var state = fields.get()[STATE_FIELD];
         return !(state.equals("Z") || state.equals("X")) || hasOtherThreads();
     }
 
@@ -49,7 +49,7 @@ public record ProcessId(long pid, long startTicks) {
     }
 
     /** The fields after the command name, which may itself hold blanks and parentheses. */
-    private static Optional<String[]> stat(long pid) {
+    private static Optional<String[]> readStat(long pid) {
         try {
             var line =
                     Files.readString(

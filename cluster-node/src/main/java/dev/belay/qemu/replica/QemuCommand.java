@@ -3,14 +3,14 @@ package dev.belay.qemu.replica;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.input.Mappers;
-import dev.belay.model.CardModel;
+import dev.belay.model.NicModel;
 import dev.belay.model.CpuFlags;
 import dev.belay.model.DiskBus;
 import dev.belay.model.DiskKind;
 import dev.belay.model.Epoch;
 import dev.belay.model.Firmware;
-import dev.belay.model.GuestSystem;
-import dev.belay.model.Level;
+import dev.belay.model.GuestOs;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.RunRight;
 import dev.belay.model.Slots;
 import dev.belay.model.VmSpec;
@@ -36,8 +36,8 @@ import java.util.regex.Pattern;
  * never changes its name: every later level is reached by reopening it over another graph.
  */
 public final class QemuCommand {
-    public static final int MOST_NICS = 4;
-    public static final int MOST_DISKS = 20;
+    public static final int MAX_NICS = 4;
+    public static final int MAX_DISKS = 20;
     private static final int FIRST_NIC_SLOT = 0x4;
     private static final int FIRST_DISK_SLOT = 0x8;
     private static final String PANIC_SLOT = "0x3";
@@ -49,7 +49,7 @@ public final class QemuCommand {
     private static final String RNG_SLOT = "0x1a";
 
     /** Their devices are called so, with a number. */
-    static final String CD_DRIVE = "cdrom";
+    static final String CD_DRIVE_ID_PREFIX = "cdrom";
 
     private static final String USB_SLOT = "0x1d";
     private static final String SANDBOX =
@@ -58,13 +58,13 @@ public final class QemuCommand {
     /**
      * With vhost these features depend on the kernel, and would block migration to an older one.
      */
-    private static final String PORTABLE_VHOST =
+    private static final String PORTABLE_VHOST_OPTIONS =
             ",queue_reset=off,guest_tunnel=off,guest_tunnel_csum=off,host_tunnel=off,host_tunnel_csum=off";
 
-    private static final String UEFI = "uefi0";
-    private static final String DEVICE = "vblk";
-    private static final Pattern DEVICE_PATH =
-            Pattern.compile("/(?:ua-)?" + DEVICE + "(\\d{1,3})(/|$)");
+    private static final String UEFI_NODE = "uefi0";
+    private static final String DISK_ID_PREFIX = "vblk";
+    private static final Pattern DISK_QOM_PATH =
+            Pattern.compile("/(?:ua-)?" + DISK_ID_PREFIX + "(\\d{1,3})(/|$)");
     private static final ObjectMapper JSON = Mappers.PLAIN;
 
     private QemuCommand() {}
@@ -72,122 +72,122 @@ public final class QemuCommand {
     /**
      * @param machine a versioned machine type
      */
-    public static List<String> system(
+    public static List<String> qemuArgs(
             QemuSettings settings,
             String machine,
-            RunRight right,
+            RunRight runRight,
             VmSpec spec,
             ReplicaFiles files,
             List<String> taps,
             int nbdPort) {
-        return system(
+        return qemuArgs(
                 settings,
                 machine,
                 spec,
                 files,
                 taps,
-                k -> onLeg(settings, right.epoch(), spec, k, nbdPort));
+                index -> localDiskArgs(settings, runRight.epoch(), spec, index, nbdPort));
     }
 
     /**
-     * @param disk the nodes that one stands on, up to its topmost, by its number
+     * @param diskNodeArgs the nodes that one stands on, up to its topmost, by its number
      */
-    public static List<String> system(
+    public static List<String> qemuArgs(
             QemuSettings settings,
             String machine,
             VmSpec spec,
             ReplicaFiles files,
             List<String> taps,
-            IntFunction<List<String>> disk) {
-        var line = head(settings, machine, spec, files, List.of("-S"));
-        for (var k = 0; k < spec.nics().size(); k++) {
-            nic(spec, k, taps.get(k), line);
+            IntFunction<List<String>> diskNodeArgs) {
+        var args = commonArgs(settings, machine, spec, files, List.of("-S"));
+        for (var index = 0; index < spec.nics().size(); index++) {
+            addNic(spec, index, taps.get(index), args);
         }
-        for (var k = 0; k < spec.disks().size(); k++) {
-            line.addAll(disk.apply(k));
-            line.addAll(device(spec, k));
+        for (var index = 0; index < spec.disks().size(); index++) {
+            args.addAll(diskNodeArgs.apply(index));
+            args.addAll(diskDeviceArgs(spec, index));
         }
-        return line;
+        return args;
     }
 
     /** Up to the first card: what does not depend on the replica's part. */
-    public static List<String> head(
+    public static List<String> commonArgs(
             QemuSettings settings,
             String machine,
             VmSpec spec,
             ReplicaFiles files,
-            List<String> beginning) {
-        var line = new ArrayList<String>();
-        line.add(settings.system().toString());
-        line.addAll(List.of("-name", "guest=" + spec.name()));
-        line.addAll(List.of("-machine", machine(settings, machine, spec)));
+            List<String> startupArgs) {
+        var args = new ArrayList<String>();
+        args.add(settings.qemuBinary().toString());
+        args.addAll(List.of("-name", "guest=" + spec.name()));
+        args.addAll(List.of("-machine", machineOption(settings, machine, spec)));
         settings.uefi()
-                .code(spec.firmware())
-                .ifPresent(code -> line.addAll(List.of("-blockdev", uefi(code).toString())));
-        if (spec.flash().isPresent()) {
+                .firmwareImage(spec.firmware())
+                .ifPresent(firmwareImage -> args.addAll(List.of("-blockdev", uefiFirmwareNode(firmwareImage).toString())));
+        if (spec.flashDiskIndex().isPresent()) {
             // Only the firmware may write there, or the guest's system could change the keys.
-            line.addAll(List.of("-global", "driver=cfi.pflash01,property=secure,value=on"));
+            args.addAll(List.of("-global", "driver=cfi.pflash01,property=secure,value=on"));
         }
-        line.addAll(processor(settings, spec));
-        line.addAll(List.of("-m", Integer.toString(spec.memoryMiB())));
-        line.addAll(List.of("-smp", Integer.toString(spec.cpus())));
-        line.addAll(List.of("-nodefaults", "-no-user-config", "-display", "none"));
+        args.addAll(cpuArgs(settings, spec));
+        args.addAll(List.of("-m", Integer.toString(spec.memoryMiB())));
+        args.addAll(List.of("-smp", Integer.toString(spec.cpus())));
+        args.addAll(List.of("-nodefaults", "-no-user-config", "-display", "none"));
         if (settings.confinement().enabled()) {
-            line.addAll(List.of("-sandbox", SANDBOX));
+            args.addAll(List.of("-sandbox", SANDBOX));
         }
         if (!spec.hasVapic()) {
-            line.addAll(List.of("-global", "apic-common.vapic=off"));
+            args.addAll(List.of("-global", "apic-common.vapic=off"));
         }
-        line.addAll(beginning);
+        args.addAll(startupArgs);
         // Its end alone would not tell whether the guest or somebody else ended it.
-        line.addAll(List.of("-action", "panic=pause,shutdown=pause"));
-        line.addAll(
-                monitor(
+        args.addAll(List.of("-action", "panic=pause,shutdown=pause"));
+        args.addAll(
+                monitorArgs(
                         "-chardev",
                         "-object",
                         "monitor-qmp,id=monitor0,chardev=qmp0",
                         files,
                         Role.QEMU));
-        line.addAll(
+        args.addAll(
                 List.of(
                         "-chardev",
                         "socket,id=serial0,path="
-                                + option(files.console().toString())
+                                + escapeOption(files.consoleSocket().toString())
                                 + ",server=on,wait=off,logappend=on,logfile="
-                                + option(files.serial().toString())));
-        line.addAll(List.of("-serial", "chardev:serial0"));
-        line.addAll(List.of("-device", "pvpanic-pci,id=panic0,addr=" + PANIC_SLOT));
+                                + escapeOption(files.serialLog().toString())));
+        args.addAll(List.of("-serial", "chardev:serial0"));
+        args.addAll(List.of("-device", "pvpanic-pci,id=panic0,addr=" + PANIC_SLOT));
         if (spec.guestAgent()) {
-            agent(files, line);
+            addGuestAgent(files, args);
         }
         if (spec.hasScreen()) {
-            screen(files, line);
+            addDisplay(files, args);
         }
-        hardware(spec, files, line);
-        sata(spec, line);
+        addHardware(spec, files, args);
+        addSataDevices(spec, args);
         if (spec.cloudInit().isPresent()) {
-            seed(files, line);
+            addCloudInitDisk(files, args);
         }
-        boot(spec, line);
-        return line;
+        addKernelBoot(spec, args);
+        return args;
     }
 
-    private static void hardware(VmSpec spec, ReplicaFiles files, List<String> line) {
+    private static void addHardware(VmSpec spec, ReplicaFiles files, List<String> args) {
         var hardware = spec.hardware();
         // Windows and license managers read the serial number, too.
         hardware.uuid()
                 .ifPresent(uuid ->
-                        line.addAll(List.of("-uuid", uuid, "-smbios", "type=1,serial=" + uuid)));
+                        args.addAll(List.of("-uuid", uuid, "-smbios", "type=1,serial=" + uuid)));
         hardware.generationId()
-                .ifPresent(id -> line.addAll(List.of("-device", "vmgenid,guid=" + id)));
+                .ifPresent(id -> args.addAll(List.of("-device", "vmgenid,guid=" + id)));
         if (hardware.hasRng()) {
-            line.addAll(List.of("-device", "virtio-rng-pci,id=rng0,addr=" + RNG_SLOT));
+            args.addAll(List.of("-device", "virtio-rng-pci,id=rng0,addr=" + RNG_SLOT));
         }
-        if (spec.tpmDisk().isPresent()) {
-            line.addAll(
+        if (spec.tpmDiskIndex().isPresent()) {
+            args.addAll(
                     List.of(
                             "-chardev",
-                            "socket,id=swtpm0,path=" + option(files.tpmSocket().toString()),
+                            "socket,id=swtpm0,path=" + escapeOption(files.tpmSocket().toString()),
                             "-tpmdev",
                             "emulator,id=tpm0,chardev=swtpm0",
                             "-device",
@@ -203,71 +203,71 @@ public final class QemuCommand {
         return spec.hardware().timeZone().stream()
                 .map(zone -> ZoneId.of(zone).getRules().getOffset(now).getTotalSeconds() / 60)
                 // POSIX counts westward.
-                .map(east ->
+                .map(offsetMinutes ->
                         "TZ=VMT%s%d:%02d"
                                 .formatted(
-                                        east > 0 ? "-" : "+",
-                                        Math.abs(east) / 60,
-                                        Math.abs(east) % 60))
+                                        offsetMinutes > 0 ? "-" : "+",
+                                        Math.abs(offsetMinutes) / 60,
+                                        Math.abs(offsetMinutes) % 60))
                 .toList();
     }
 
     /** The guest agent knows its device by this name. */
-    private static void agent(ReplicaFiles files, List<String> line) {
-        line.addAll(List.of("-device", "virtio-serial-pci,id=agentbus0,addr=" + AGENT_SLOT));
-        line.addAll(
+    private static void addGuestAgent(ReplicaFiles files, List<String> args) {
+        args.addAll(List.of("-device", "virtio-serial-pci,id=agentbus0,addr=" + AGENT_SLOT));
+        args.addAll(
                 List.of(
                         "-chardev",
                         "socket,id=agent0,path="
-                                + option(files.agent().toString())
+                                + escapeOption(files.agentSocket().toString())
                                 + ",server=on,wait=off"));
-        line.addAll(
+        args.addAll(
                 List.of(
                         "-device",
                         "virtserialport,bus=agentbus0.0,chardev=agent0,name=org.qemu.guest_agent.0"));
     }
 
     /** What a guest takes its processor for; empty: what QEMU takes when it is told nothing. */
-    public static String cpu(QemuSettings settings, VmSpec spec) {
+    public static String cpuOption(QemuSettings settings, VmSpec spec) {
         var cpu =
                 spec.hardware()
                         .cpu()
-                        .map(name -> GuestCpu.option(name, settings.cpu()) + ",enforce=on")
+                        .map(name -> GuestCpu.cpuOption(name, settings.cpu()) + ",enforce=on")
                         .orElse(settings.cpu());
-        boolean isWindows = spec.system() == GuestSystem.WINDOWS;
+        boolean isWindows = spec.guestOs() == GuestOs.WINDOWS;
         var flags =
                 spec.hardware().flags().stream()
                         .filter(flag -> isWindows || !CpuFlags.HYPER_V.contains(flag))
                         .toList();
-        var added = (isWindows ? GuestCpu.BASIC_HYPER_V : "") + GuestCpu.enable(flags);
-        return (cpu.isBlank() && !added.isEmpty() ? GuestCpu.BASE_MODEL : cpu) + added;
+        var extraFlags = (isWindows ? GuestCpu.BASIC_HYPER_V_OPTIONS : "") + GuestCpu.optionsToEnable(flags);
+        return (cpu.isBlank() && !extraFlags.isEmpty() ? GuestCpu.BASE_MODEL : cpu) + extraFlags;
     }
 
-    private static List<String> processor(QemuSettings settings, VmSpec spec) {
-        var line = new ArrayList<String>();
-        var cpu = cpu(settings, spec);
+    private static List<String> cpuArgs(QemuSettings settings, VmSpec spec) {
+        var args = new ArrayList<String>();
+        var cpu = cpuOption(settings, spec);
         if (!cpu.isBlank()) {
-            line.addAll(List.of("-cpu", cpu));
+            args.addAll(List.of("-cpu", cpu));
         }
-        if (spec.system() == GuestSystem.WINDOWS) {
+        if (spec.guestOs() == GuestOs.WINDOWS) {
             // It keeps the clock of the machine in local time.
-            line.addAll(List.of("-rtc", "base=localtime,driftfix=slew"));
+            args.addAll(List.of("-rtc", "base=localtime,driftfix=slew"));
         }
-        return line;
+        return args;
     }
 
     /** A disk behind all others, and no CD drive: kernels of cloud images know few devices. */
-    private static void seed(ReplicaFiles files, List<String> line) {
-        line.addAll(
+    private static void addCloudInitDisk(ReplicaFiles files, List<String> args) {
+        args.addAll(
                 List.of(
                         "-blockdev",
-                        readOnly("seed", files.seed().toString()).toString(),
+                        readOnlyNode("seed", files.cloudInitIso().toString()).toString(),
                         "-device",
                         "virtio-blk-pci,id=seed0,drive=seed,addr="
-                                + slot(FIRST_DISK_SLOT + MOST_DISKS - 1)));
+                                + pciAddress(FIRST_DISK_SLOT + MAX_DISKS - 1)));
     }
 
-    private static ObjectNode readOnly(String name, String path) {
+    private static ObjectNode readOnlyNode(String name, String path) {
         var node =
                 JSON.createObjectNode()
                         .put("driver", "raw")
@@ -278,60 +278,60 @@ public final class QemuCommand {
     }
 
     /** The controller of SATA disks and CD drives, and the latter. */
-    private static void sata(VmSpec spec, List<String> line) {
+    private static void addSataDevices(VmSpec spec, List<String> args) {
         if (Slots.devices(spec).stream().anyMatch(device -> device.bus() == Slots.Bus.SATA)) {
-            line.addAll(List.of("-device", "ich9-ahci,id=ahci0,addr=" + SATA_SLOT));
+            args.addAll(List.of("-device", "ich9-ahci,id=ahci0,addr=" + SATA_SLOT));
         }
-        for (var k = 0; k < spec.cdroms().size(); k++) {
-            drive(spec, k, line);
+        for (var index = 0; index < spec.cdroms().size(); index++) {
+            addCdDrive(spec, index, args);
         }
     }
 
-    private static void drive(VmSpec spec, int k, List<String> line) {
-        var drive = Slots.cdrom(spec, k);
-        var medium = spec.cdroms().get(k).image().map(path -> medium(k, path));
-        medium.ifPresent(node -> line.addAll(List.of("-blockdev", node.toString())));
-        line.addAll(
+    private static void addCdDrive(VmSpec spec, int index, List<String> args) {
+        var drive = Slots.cdrom(spec, index);
+        var iso = spec.cdroms().get(index).image().map(path -> isoNode(index, path));
+        iso.ifPresent(node -> args.addAll(List.of("-blockdev", node.toString())));
+        args.addAll(
                 List.of(
                         "-device",
                         "ide-cd,id=%s%d,bus=ahci0.%d%s%s"
                                 .formatted(
-                                        CD_DRIVE,
-                                        k,
+                                        CD_DRIVE_ID_PREFIX,
+                                        index,
                                         drive.slotIn(spec),
-                                        medium.map(node ->
+                                        iso.map(node ->
                                                         ",drive=" + node.path("node-name").asText())
                                                 .orElse(""),
                                         BootIndexes.option(spec, drive))));
     }
 
-    /** The node of a medium in drive {@code k}. Another file has another name. */
-    static ObjectNode medium(int k, String path) {
-        var name = UUID.nameUUIDFromBytes(path.getBytes(StandardCharsets.UTF_8)).toString();
+    /** The node of a medium in drive {@code index}. Another file has another name. */
+    static ObjectNode isoNode(int index, String path) {
+        var pathHash = UUID.nameUUIDFromBytes(path.getBytes(StandardCharsets.UTF_8)).toString();
         // QEMU takes 31 characters.
-        return readOnly("cd" + k + "." + name.substring(0, 23), path);
+        return readOnlyNode("cd" + index + "." + pathHash.substring(0, 23), path);
     }
 
     /** Several people may look at the same time. The mouse of such a tablet is where theirs is. */
-    private static void screen(ReplicaFiles files, List<String> line) {
-        line.addAll(List.of("-device", "VGA,id=video0,addr=" + VIDEO_SLOT));
-        line.addAll(List.of("-device", "qemu-xhci,id=usb0,addr=" + USB_SLOT));
-        line.addAll(List.of("-device", "usb-tablet,bus=usb0.0,port=1"));
-        line.addAll(
+    private static void addDisplay(ReplicaFiles files, List<String> args) {
+        args.addAll(List.of("-device", "VGA,id=video0,addr=" + VIDEO_SLOT));
+        args.addAll(List.of("-device", "qemu-xhci,id=usb0,addr=" + USB_SLOT));
+        args.addAll(List.of("-device", "usb-tablet,bus=usb0.0,port=1"));
+        args.addAll(
                 List.of(
                         "-vnc",
-                        "unix:" + option(files.screen().toString()) + ",share=force-shared"));
+                        "unix:" + escapeOption(files.vncSocket().toString()) + ",share=force-shared"));
     }
 
     /**
      * @param type a versioned one
      */
-    public static String machine(QemuSettings settings, String type, VmSpec spec) {
+    public static String machineOption(QemuSettings settings, String type, VmSpec spec) {
         return type
                 + ",accel="
                 + settings.accel()
-                + (spec.firmware() == Firmware.BIOS ? "" : ",pflash0=" + UEFI)
-                + spec.flash().map(k -> ",smm=on,pflash1=" + vd(k)).orElse("");
+                + (spec.firmware() == Firmware.BIOS ? "" : ",pflash0=" + UEFI_NODE)
+                + spec.flashDiskIndex().map(index -> ",smm=on,pflash1=" + topNodeName(index)).orElse("");
     }
 
     /**
@@ -339,48 +339,48 @@ public final class QemuCommand {
      * would lack variables that were kept in one. Without it they are in the guest's memory. Only
      * Secure Boot cannot do without.
      */
-    private static ObjectNode uefi(Path code) {
+    private static ObjectNode uefiFirmwareNode(Path firmwareImage) {
         return JSON.createObjectNode()
                 .put("driver", "file")
-                .put("node-name", UEFI)
+                .put("node-name", UEFI_NODE)
                 .put("read-only", true)
-                .put("filename", code.toString());
+                .put("filename", firmwareImage.toString());
     }
 
-    private static void boot(VmSpec spec, List<String> line) {
+    private static void addKernelBoot(VmSpec spec, List<String> args) {
         spec.boot()
                 .ifPresent(boot -> {
-                    line.addAll(List.of("-kernel", boot.kernel()));
+                    args.addAll(List.of("-kernel", boot.kernel()));
                     if (!boot.initrd().isBlank()) {
-                        line.addAll(List.of("-initrd", boot.initrd()));
+                        args.addAll(List.of("-initrd", boot.initrd()));
                     }
-                    line.addAll(List.of("-append", boot.commandLine()));
+                    args.addAll(List.of("-append", boot.commandLine()));
                 });
     }
 
-    public static void nic(VmSpec spec, int k, String tap, List<String> line) {
-        boolean vhost = spec.nics().get(k).vhost();
-        line.addAll(
+    public static void addNic(VmSpec spec, int index, String tap, List<String> args) {
+        boolean vhost = spec.nics().get(index).vhost();
+        args.addAll(
                 List.of(
                         "-netdev",
                         "tap,id=hn%s,vhost=%s,ifname=%s,script=no,downscript=no"
-                                .formatted(k, vhost ? "on" : "off", tap)));
-        line.addAll(
+                                .formatted(index, vhost ? "on" : "off", tap)));
+        args.addAll(
                 List.of(
                         "-device",
-                        card(spec.nics().get(k).model())
+                        nicDriver(spec.nics().get(index).model())
                                 + ",id=e"
-                                + k
+                                + index
                                 + ",netdev=hn"
-                                + k
+                                + index
                                 + ",mac="
-                                + spec.nics().get(k).mac()
+                                + spec.nics().get(index).mac()
                                 + ",romfile=,addr="
-                                + slot(FIRST_NIC_SLOT + Slots.nic(spec, k).slotIn(spec))
-                                + (vhost ? PORTABLE_VHOST : "")));
+                                + pciAddress(FIRST_NIC_SLOT + Slots.nic(spec, index).slotIn(spec))
+                                + (vhost ? PORTABLE_VHOST_OPTIONS : "")));
     }
 
-    private static String card(CardModel model) {
+    private static String nicDriver(NicModel model) {
         return switch (model) {
             case VIRTIO -> "virtio-net-pci";
             case E1000E -> "e1000e";
@@ -390,49 +390,49 @@ public final class QemuCommand {
     }
 
     /** The nodes of a disk as an ordinary replica has them. */
-    public static List<String> onLeg(
-            QemuSettings settings, Epoch epoch, VmSpec spec, int k, int port) {
-        var nodes = new ArrayList<>(leg(settings, epoch, spec, k, port));
-        nodes.addAll(top(k, leg(k, epoch), spec.disks().get(k).readOnly()));
-        return nodes;
+    public static List<String> localDiskArgs(
+            QemuSettings settings, Epoch epoch, VmSpec spec, int index, int port) {
+        var args = new ArrayList<>(localCopyArgs(settings, epoch, spec, index, port));
+        args.addAll(topNodeArgs(index, localCopyName(index, epoch), spec.disks().get(index).readOnly()));
+        return args;
     }
 
     /** This server's copy of a disk. */
-    public static List<String> leg(
-            QemuSettings settings, Epoch epoch, VmSpec spec, int k, int port) {
-        return List.of("-blockdev", legNode(settings, epoch, spec, k, port).toString());
+    public static List<String> localCopyArgs(
+            QemuSettings settings, Epoch epoch, VmSpec spec, int index, int port) {
+        return List.of("-blockdev", localCopyNode(settings, epoch, spec, index, port).toString());
     }
 
-    public static ObjectNode legNode(
-            QemuSettings settings, Epoch epoch, VmSpec spec, int k, int port) {
-        return localNode(leg(k, epoch), settings, epoch, spec, k, port);
+    public static ObjectNode localCopyNode(
+            QemuSettings settings, Epoch epoch, VmSpec spec, int index, int port) {
+        return localNode(localCopyName(index, epoch), settings, epoch, spec, index, port);
     }
 
     /** A node for this server's copy of a disk. */
     public static ObjectNode localNode(
-            String name, QemuSettings settings, Epoch epoch, VmSpec spec, int k, int port) {
-        var disk = spec.disks().get(k);
+            String name, QemuSettings settings, Epoch epoch, VmSpec spec, int index, int port) {
+        var disk = spec.disks().get(index);
         if (disk.fastPath()) {
-            return DiskNodes.direct(
-                    name, disk, k, new DiskFiles(settings).file(spec.name(), disk, epoch));
+            return DiskNodes.forFastPath(
+                    name, disk, index, new DiskFiles(settings).file(spec.name(), disk, epoch));
         }
-        var leg = nbd(name, settings.nbdAddress(), port, export(spec, k, epoch));
-        return disk.readOnly() ? leg.put("read-only", true) : leg;
+        var node = nbdNode(name, settings.nbdAddress(), port, exportName(spec, index, epoch));
+        return disk.readOnly() ? node.put("read-only", true) : node;
     }
 
     /** What the guest's disk stands on, whatever is below it. */
-    public static List<String> top(int k, String below) {
-        return top(k, below, false);
+    public static List<String> topNodeArgs(int index, String childNode) {
+        return topNodeArgs(index, childNode, false);
     }
 
-    private static List<String> top(int k, String below, boolean readOnly) {
+    private static List<String> topNodeArgs(int index, String childNode, boolean readOnly) {
         var node =
                 JSON.createObjectNode()
                         .put("driver", "raw")
-                        .put("node-name", vd(k))
+                        .put("node-name", topNodeName(index))
                         // What the guest frees is free on the server's disk, too.
                         .put("discard", "unmap")
-                        .put("file", below);
+                        .put("file", childNode);
         if (readOnly) {
             node.put("read-only", true);
         }
@@ -440,26 +440,26 @@ public final class QemuCommand {
     }
 
     /** What fails stops the guest, which may do better elsewhere. */
-    public static List<String> device(VmSpec spec, int k) {
-        if (spec.disks().get(k).isInternal()) {
+    public static List<String> diskDeviceArgs(VmSpec spec, int index) {
+        if (spec.disks().get(index).isInternal()) {
             // The flash is part of the machine, and only the node uses the TPM's disk.
             return List.of();
         }
-        var disk = Slots.disk(spec, k);
-        boolean isSata = spec.disks().get(k).bus() == DiskBus.SATA;
+        var disk = Slots.disk(spec, index);
+        boolean isSata = spec.disks().get(index).bus() == DiskBus.SATA;
         return List.of(
                 "-device",
                 (isSata ? "ide-hd" : "virtio-blk-pci")
                         + ",id="
-                        + DEVICE
-                        + k
+                        + DISK_ID_PREFIX
+                        + index
                         + ",drive="
-                        + vd(k)
+                        + topNodeName(index)
                         + (isSata
                                 ? ",bus=ahci0." + disk.slotIn(spec)
-                                : ",addr=" + slot(FIRST_DISK_SLOT + disk.slotIn(spec)))
+                                : ",addr=" + pciAddress(FIRST_DISK_SLOT + disk.slotIn(spec)))
                         + ",werror=stop,rerror="
-                        + (hearsReadErrors(spec, k) ? "report" : "stop")
+                        + (reportsReadErrors(spec, index) ? "report" : "stop")
                         + BootIndexes.option(spec, disk));
     }
 
@@ -468,15 +468,15 @@ public final class QemuCommand {
      * mirrored disk the other copy was tried before. Two in lockstep must not hear different
      * things.
      */
-    private static boolean hearsReadErrors(VmSpec spec, int k) {
-        var kind = spec.disks().get(k).kind();
-        return spec.level() != Level.SYSTEM
+    private static boolean reportsReadErrors(VmSpec spec, int index) {
+        var kind = spec.disks().get(index).kind();
+        return spec.level() != ProtectionLevel.SYSTEM
                 && (kind == DiskKind.MIRRORED || kind == DiskKind.LOCAL);
     }
 
     /** The number of the disk whose device, or a part of it, has this path in QEMU. */
-    static OptionalInt diskAt(String qomPath) {
-        var device = DEVICE_PATH.matcher(qomPath);
+    static OptionalInt diskIndexOfPath(String qomPath) {
+        var device = DISK_QOM_PATH.matcher(qomPath);
         return device.find()
                 ? OptionalInt.of(Integer.parseInt(device.group(1)))
                 : OptionalInt.empty();
@@ -486,15 +486,15 @@ public final class QemuCommand {
      * For a QEMU before 9.2, which names only the node. During a sync that is a filter, which could
      * be on any disk.
      */
-    static OptionalInt diskOn(String node) {
-        return node.startsWith("libvirt-")
+    static OptionalInt diskIndexOfNode(String nodeName) {
+        return nodeName.startsWith("libvirt-")
                 ? OptionalInt.empty()
                 : OptionalInt.of(
-                        node.matches("vd\\d{1,3}") ? Integer.parseInt(node.substring(2)) : 0);
+                        nodeName.matches("vd\\d{1,3}") ? Integer.parseInt(nodeName.substring(2)) : 0);
     }
 
-    public static ObjectNode nbd(String node, String host, int port, String export) {
-        var nbd = JSON.createObjectNode().put("driver", "nbd").put("node-name", node);
+    public static ObjectNode nbdNode(String nodeName, String host, int port, String export) {
+        var nbd = JSON.createObjectNode().put("driver", "nbd").put("node-name", nodeName);
         nbd.putObject("server")
                 .put("type", "inet")
                 .put("host", host)
@@ -503,53 +503,53 @@ public final class QemuCommand {
     }
 
     /** The storage daemon; its disks come by QMP, where an error is a plain answer. */
-    public static List<String> storage(QemuSettings settings, ReplicaFiles files) {
-        var line = new ArrayList<String>();
-        line.add(settings.storageDaemon().toString());
-        line.addAll(
-                monitor(
+    public static List<String> storageDaemonArgs(QemuSettings settings, ReplicaFiles files) {
+        var args = new ArrayList<String>();
+        args.add(settings.storageDaemon().toString());
+        args.addAll(
+                monitorArgs(
                         "--chardev",
                         "--monitor",
                         "chardev=qmp0,mode=control",
                         files,
                         Role.STORAGE));
         // Polling would take CPU time from the guests.
-        line.addAll(
+        args.addAll(
                 List.of("--object", "iothread,id=" + StorageDaemon.IOTHREAD + ",poll-max-ns=0"));
-        return line;
+        return args;
     }
 
     /**
-     * {@link Remains} knows our processes by its first two words, also those of earlier versions.
+     * {@link ReplicaCleaner} knows our processes by its first two words, also those of earlier versions.
      */
-    private static List<String> monitor(
-            String chardev, String monitor, String kind, ReplicaFiles files, Role role) {
+    private static List<String> monitorArgs(
+            String chardevFlag, String monitorFlag, String monitorOptions, ReplicaFiles files, Role role) {
         return List.of(
-                chardev,
-                "socket,id=qmp0,path=" + option(files.qmp(role).toString()) + ",server=on,wait=off",
-                monitor,
-                kind);
+                chardevFlag,
+                "socket,id=qmp0,path=" + escapeOption(files.qmpSocket(role).toString()) + ",server=on,wait=off",
+                monitorFlag,
+                monitorOptions);
     }
 
-    public static String vd(int k) {
-        return "vd" + k;
+    public static String topNodeName(int index) {
+        return "vd" + index;
     }
 
-    public static String leg(int k, Epoch epoch) {
-        return "leg" + k + "L." + epoch;
+    public static String localCopyName(int index, Epoch epoch) {
+        return "leg" + index + "L." + epoch;
     }
 
     /** Carries the epoch: once it is deleted, a stale writer is refused by the disk itself. */
-    public static String export(VmSpec spec, int k, Epoch epoch) {
-        return spec.name() + "-" + spec.disks().get(k).name() + "." + epoch;
+    public static String exportName(VmSpec spec, int index, Epoch epoch) {
+        return spec.name() + "-" + spec.disks().get(index).name() + "." + epoch;
     }
 
-    private static String slot(int number) {
-        return "0x" + Integer.toHexString(number);
+    private static String pciAddress(int slot) {
+        return "0x" + Integer.toHexString(slot);
     }
 
     /** A comma ends an option, unless doubled. */
-    public static String option(String value) {
+    public static String escapeOption(String value) {
         return value.replace(",", ",,");
     }
 }

@@ -2,8 +2,8 @@ package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.RunRight;
-import dev.belay.os.Waiting;
-import dev.belay.qemu.network.GuestCards;
+import dev.belay.os.Await;
+import dev.belay.qemu.network.GuestNics;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replica.Manifest.Phase;
@@ -36,70 +36,70 @@ import org.slf4j.LoggerFactory;
  */
 public final class Replica {
     private static final Logger log = LoggerFactory.getLogger(Replica.class);
-    static final Duration COMMAND_LIMIT = Duration.ofSeconds(5);
+    static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);
 
     private final ReplicaFiles files;
-    private final Remains remains;
+    private final ReplicaCleaner cleaner;
     private final AtomicReference<Phase> phase;
-    private final ReplicaLeashes leashes;
-    private final ReplicaEnd end;
+    private final ReplicaWatchdogs watchdogs;
+    private final ReplicaExitMonitor exitMonitor;
     private final ReplicaQmp connections;
-    private final GuestNews news;
-    private final StandStill standStill;
-    private final GuestSleep sleep;
-    private final PowerButton button = new PowerButton(this);
+    private final GuestEventHandler guestEvents;
+    private final GuestStopMonitor stopMonitor;
+    private final GuestSuspendHandler suspendHandler;
+    private final PowerButton powerButton = new PowerButton(this);
     private final GuestClock clock = new GuestClock(this);
-    private final GuestPauses pauses = new GuestPauses();
-    private final GuestDoors doors = new GuestDoors(this, pauses);
+    private final GuestPauseTracker pauses = new GuestPauseTracker();
+    private final GuestChannelFactory channels = new GuestChannelFactory(this, pauses);
     private final GuestMedia media = new GuestMedia(this);
-    private final TpmSaver tpm = new TpmSaver(this);
+    private final TpmSaver tpmSaver = new TpmSaver(this);
     private final LibvirtGuest libvirt = new LibvirtGuest(this);
-    private final AtomicBoolean quiet = new AtomicBoolean();
+    private final AtomicBoolean freezeInProgress = new AtomicBoolean();
     private volatile Manifest manifest;
 
-    private volatile boolean expectsGuest;
+    private volatile boolean awaitingMigration;
     private volatile Optional<String> resizeFailure = Optional.empty();
     private volatile PairRole pairRole = new PairRole.Alone();
-    private volatile @Nullable PairListener pair;
+    private volatile @Nullable PairListener pairListener;
 
     public Replica(
             Manifest manifest,
             ReplicaFiles files,
-            Remains remains,
+            ReplicaCleaner cleaner,
             Consumer<ReplicaEvent> observer) {
         this.manifest = manifest;
         this.phase = new AtomicReference<>(manifest.phase());
-        this.news =
-                new GuestNews(
+        this.guestEvents =
+                new GuestEventHandler(
                         manifest,
-                        new GuestTrouble(files.serial(), System::nanoTime),
-                        () -> pair,
-                        this::tryAgain,
+                        new GuestCrashDetector(files.serialLog(), System::nanoTime),
+                        () -> pairListener,
+                        this::retryDiskIo,
                         this::quit,
-                        this::fileOf,
-                        () -> isRunning() && !isReleased(),
-                        this::standsForDisk,
+                        this::diskFile,
+                        () -> isRunning() && !isDetached(),
+                        this::mayBePausedOnDiskError,
                         observer);
-        this.standStill = new StandStill(this::qmp, this::giveUp, news::standsForDisk);
-        this.sleep = new GuestSleep(manifest.right(), this::qmp);
+        this.stopMonitor = new GuestStopMonitor(this::qmp, this::killAfterInternalError, guestEvents::tryHandleIoErrorPause);
+        this.suspendHandler = new GuestSuspendHandler(manifest.runRight(), this::qmp);
         this.files = files;
-        this.remains = remains;
-        this.leashes = new ReplicaLeashes(this);
-        this.end = new ReplicaEnd(this, remains, news, observer);
-        this.connections = new ReplicaQmp(this, end, news, clock);
+        this.cleaner = cleaner;
+        this.watchdogs = new ReplicaWatchdogs(this);
+        this.exitMonitor = new ReplicaExitMonitor(this, cleaner, guestEvents, observer);
+        this.connections = new ReplicaQmp(this, exitMonitor, guestEvents, clock);
     }
 
     /** The replica ended, and nothing of it is left but its taps and its folder. */
-    public boolean isCleared() {
-        return end.isCleared();
+    public boolean isCleanedUp() {
+        return exitMonitor.isCleanedUp();
     }
 
-    public ReplicaLeashes leashes() {
-        return leashes;
+    public ReplicaWatchdogs watchdogs() {
+        return watchdogs;
     }
 
-    public RunRight right() {
-        return manifest.right();
+    public RunRight runRight() {
+        return manifest.runRight();
     }
 
     public Manifest manifest() {
@@ -115,30 +115,30 @@ public final class Replica {
     }
 
     /** Whether the replica runs, or has ended and that was not told yet. */
-    public boolean isThere() {
-        return isRunning() || end.isUntold();
+    public boolean isRunningOrExitUnreported() {
+        return isRunning() || exitMonitor.isExitUnreported();
     }
 
-    boolean isEnded() {
+    boolean hasTerminated() {
         return phase.get() == Phase.ENDED;
     }
 
     /** Whether the guest lives here, and is no copy that follows another one. */
-    public boolean leadsGuest() {
-        return isRunning() && !isHolder() && !(pairRole instanceof PairRole.Secondary);
+    public boolean hasActiveGuest() {
+        return isRunning() && !isMirror() && !(pairRole instanceof PairRole.Secondary);
     }
 
-    /** Like {@link #leadsGuest}, but false while a pair's file exists and has not been applied. */
-    boolean isCertainlyLeading() {
-        return (pair != null || Files.notExists(files.pair())) && leadsGuest();
+    /** Like {@link #hasActiveGuest}, but false while a pair's file exists and has not been applied. */
+    boolean hasConfirmedActiveGuest() {
+        return (pairListener != null || Files.notExists(files.pairState())) && hasActiveGuest();
     }
 
     public LibvirtGuest libvirt() {
         return libvirt;
     }
 
-    public TpmSaver tpm() {
-        return tpm;
+    public TpmSaver tpmSaver() {
+        return tpmSaver;
     }
 
     /** Tells what the guest's clock has lost because its agent does not set it. */
@@ -151,15 +151,15 @@ public final class Replica {
     }
 
     public ReplicaStatus status() {
-        var pid = manifest.main().map(leashed -> leashed.program().pid()).orElse(0L);
+        var pid = manifest.mainProcess().map(process -> process.program().pid()).orElse(0L);
         return new ReplicaStatus(
-                right(),
+                runRight(),
                 isRunning(),
                 isRunning()
-                        ? (manifest.spec().runsOnXen() ? "its storage daemon" : manifest.program())
+                        ? (manifest.spec().runsOnXen() ? "its storage daemon" : manifest.mainProcessName())
                                 + " has PID "
                                 + pid
-                        : manifest.ended().orElse("not running"),
+                        : manifest.exitReason().orElse("not running"),
                 pairRole);
     }
 
@@ -167,10 +167,10 @@ public final class Replica {
      * Waits until nothing for a pair uses the replica's files any more: call it before they are
      * cleared away or replaced.
      */
-    public void awaitPairOver() {
-        var listener = pair;
+    public void awaitPairClosed() {
+        var listener = pairListener;
         if (listener != null) {
-            listener.awaitOver();
+            listener.awaitClosed();
         }
     }
 
@@ -178,100 +178,100 @@ public final class Replica {
      * Lets the guest try again what its disk refused. A pair that begins or ends meanwhile
      * continues the guest itself.
      */
-    private synchronized void tryAgain() {
+    private synchronized void retryDiskIo() {
         var client = qmp();
-        var listener = pair;
-        if (client != null && (listener == null || listener.letsGoOn())) {
-            log.warn("{} is retrying failed disk I/O", right());
-            client.execute("cont", COMMAND_LIMIT)
+        var listener = pairListener;
+        if (client != null && (listener == null || listener.canResumeGuest())) {
+            log.warn("{} is retrying failed disk I/O", runRight());
+            client.execute("cont", COMMAND_TIMEOUT)
                     .exceptionally(e -> {
-                        log.warn("{} could not be resumed", right(), e);
+                        log.warn("{} could not be resumed", runRight(), e);
                         return null;
                     });
         }
     }
 
     /** Stops a guest that is alone: it would go on, and hear that nothing can be read. */
-    synchronized void holdGuest() {
+    synchronized void pauseUnpairedGuest() {
         var client = qmp();
-        if (client != null && pair == null && !isReleased()) {
-            client.execute("stop", COMMAND_LIMIT);
+        if (client != null && pairListener == null && !isDetached()) {
+            client.execute("stop", COMMAND_TIMEOUT);
         }
     }
 
-    public synchronized void becomes(PairRole newRole, @Nullable PairListener listener) {
+    public synchronized void setPairRole(PairRole newRole, @Nullable PairListener listener) {
         pairRole = newRole;
-        pair = listener;
+        pairListener = listener;
     }
 
     /** Puts its taps into their bridges; while it follows another one they are in none. */
-    public void joinBridges() {
+    public void attachTapsToBridges() {
         var nics = manifest.spec().nics();
         for (var k = 0; k < nics.size(); k++) {
-            GuestCards.join(manifest.taps().get(k), nics.get(k));
+            GuestNics.attach(manifest.taps().get(k), nics.get(k));
         }
     }
 
     /** Changes the manifest, on the disk first. */
-    public void record(Manifest changed) throws IOException {
-        changed.write(files.manifest());
-        manifest = changed;
+    public void saveManifest(Manifest newManifest) throws IOException {
+        newManifest.write(files.manifest());
+        manifest = newManifest;
     }
 
     /**
      * Its guest has left this server's disks for another's. Their daemon may hang in the kernel: it
      * is killed and not waited for, and what it still writes goes into a copy that is outdated.
      */
-    public void leaveDisks() throws IOException {
+    public void abandonLocalDisks() throws IOException {
         var daemon = manifest.storage();
-        record(manifest.withoutStorage());
+        saveManifest(manifest.withoutStorage());
         connections.closeStorage();
-        daemon.ifPresent(leashed -> leashed.program().kill());
+        daemon.ifPresent(process -> process.program().kill());
     }
 
     /**
      * Whether its QEMU waits for a guest that still runs elsewhere: until then the replica lives by
      * its disks alone.
      */
-    public void expectsGuest(boolean expected) {
-        expectsGuest = expected;
+    public void setAwaitingMigration(boolean awaiting) {
+        awaitingMigration = awaiting;
     }
 
     /** The program whose end is the end of the replica. */
-    Optional<Manifest.Leashed> main() {
-        return expectsGuest ? manifest.storage() : manifest.main();
+    Optional<Manifest.WatchedProcess> mainProcess() {
+        return awaitingMigration ? manifest.storage() : manifest.mainProcess();
     }
 
-    boolean isHolder() {
-        return expectsGuest || manifest.isHolder();
+    boolean isMirror() {
+        return awaitingMigration || manifest.isMirror();
     }
 
     /** Takes away the QEMU that waited for a guest, and all that was made for it. */
-    public void dropGuest() throws IOException {
-        var dropped = manifest;
-        record(dropped.withoutQemu().withTaps(List.of()));
-        expectsGuest = false;
-        remains.removeGuest(dropped);
+    public void removeMigrationTarget() throws IOException {
+        var previous = manifest;
+        saveManifest(previous.withoutQemu().withTaps(List.of()));
+        awaitingMigration = false;
+        cleaner.removeGuest(previous);
     }
 
     /** From here on the guest may run, and so have failures worth telling. */
-    public void continuing() {
-        news.continuing();
+    public void onGuestStarting() {
+        guestEvents.onGuestStarting();
     }
 
     /** Notes that the guest's CPUs run. Returns false if the replica is gone already. */
-    public boolean toRunning() {
+    public boolean markRunning() {
         return phase.compareAndSet(Phase.STARTING, Phase.RUNNING);
     }
 
     /** Notes that the replica has ended. Returns false if its guest's CPUs have never run. */
-    boolean toEnded() {
-        boolean ran = phase.getAndSet(Phase.ENDED) == Phase.RUNNING;
+    boolean markTerminated() {
+        boolean wasRunning = phase.getAndSet(Phase.ENDED) == Phase.RUNNING;
         var client = qmp();
         if (client != null) {
             client.close();
         }
-        return ran;
+        return wasRunning;
     }
 
     /** Returns its connections to QEMU and the storage daemon. */
@@ -289,51 +289,51 @@ public final class Replica {
     }
 
     /** From here on the end of the replica is noticed. */
-    public void watchMain() {
-        end.watch();
+    public void watchMainProcess() {
+        exitMonitor.watch();
     }
 
     /** Finds out what happened while no process of the node watched. */
-    void catchUp(QmpClient client) {
-        var status = Waiting.reply(client.execute("query-status", COMMAND_LIMIT));
+    void reconcileGuestState(QmpClient client) {
+        var status = Await.result(client.execute("query-status", COMMAND_TIMEOUT));
         switch (status.path("status").asText()) {
-            case "guest-panicked" -> news.panicked();
-            case StandStill.FOR_DISK -> news.foundPaused();
-            case StandStill.SWITCHED_OFF -> afterSavingTpm(news::switchedOff);
-            case StandStill.GIVEN_UP -> giveUp();
-            case GuestSleep.SUSPENDED -> sleep.wake();
+            case "guest-panicked" -> guestEvents.onPanic();
+            case GuestStopMonitor.STATUS_IO_ERROR -> guestEvents.onAlreadyPausedByIoError();
+            case GuestStopMonitor.STATUS_SHUTDOWN -> afterSavingTpm(guestEvents::onPoweredOff);
+            case GuestStopMonitor.STATUS_INTERNAL_ERROR -> killAfterInternalError();
+            case GuestSuspendHandler.STATUS_SUSPENDED -> suspendHandler.wake();
             case "prelaunch" -> {
                 // The process that started it died before it said cont: nobody will now.
-                log.warn("{} never finished starting; killing it", right());
-                killMain();
+                log.warn("{} never finished starting; killing it", runRight());
+                killMainProcess();
             }
-            default -> log.debug("{} is {}", right(), status);
+            default -> log.debug("{} is {}", runRight(), status);
         }
     }
 
     /** What is wrong with a guest that runs, as far as that can be seen; for people. */
-    public Optional<String> trouble() {
-        return isRunning() && (!isHolder() || manifest.spec().runsOnXen())
-                ? news.trouble()
-                        .or(libvirt::liveChange)
-                        .or(sleep::trouble)
-                        .or(this::cutOff)
-                        .or(media::trouble)
-                        .or(tpm::trouble)
+    public Optional<String> problem() {
+        return isRunning() && (!isMirror() || manifest.spec().runsOnXen())
+                ? guestEvents.problem()
+                        .or(libvirt::externalChangeWarning)
+                        .or(suspendHandler::problem)
+                        .or(this::repairNetwork)
+                        .or(media::problem)
+                        .or(tpmSaver::problem)
                         .or(() -> resizeFailure)
                 : Optional.empty();
     }
 
     /** What keeps clients from the guest. A replica that follows another is in no bridge. */
-    private Optional<String> cutOff() {
+    private Optional<String> repairNetwork() {
         return pairRole instanceof PairRole.Secondary
                 ? Optional.empty()
-                : GuestCards.mend(manifest.taps(), manifest.spec().nics());
+                : GuestNics.repair(manifest.taps(), manifest.spec().nics());
     }
 
     /** Whether the guest stands still for a disk; also true when QEMU does not answer. Blocks. */
-    private boolean standsForDisk() {
-        return guestStatus().filter(status -> !status.equals(StandStill.FOR_DISK)).isEmpty();
+    private boolean mayBePausedOnDiskError() {
+        return guestStatus().filter(status -> !status.equals(GuestStopMonitor.STATUS_IO_ERROR)).isEmpty();
     }
 
     /** The state of the guest in QEMU's words; empty: QEMU does not answer. Blocks. */
@@ -344,47 +344,47 @@ public final class Replica {
         var client = qmp();
         try {
             return Optional.ofNullable(client)
-                    .map(open -> Waiting.reply(open.execute("query-status", COMMAND_LIMIT)))
+                    .map(connection -> Await.result(connection.execute("query-status", COMMAND_TIMEOUT)))
                     .map(reply -> reply.path("status").asText());
         } catch (QmpException e) {
             return Optional.empty();
         }
     }
 
-    private Optional<Path> fileOf(int disk) {
-        return connections.fileOf(disk);
+    private Optional<Path> diskFile(int diskIndex) {
+        return connections.diskFile(diskIndex);
     }
 
     /** How long its guest may take to switch itself off. */
-    public Duration shutdownLimit() {
+    public Duration shutdownTimeout() {
         return Duration.ofSeconds(manifest.spec().shutdown().seconds());
     }
 
-    public PowerButton button() {
-        return button;
+    public PowerButton powerButton() {
+        return powerButton;
     }
 
     /** By what people reach the guest itself. */
-    public GuestDoors doors() {
-        return doors;
+    public GuestChannelFactory channels() {
+        return channels;
     }
 
     /** Whether somebody holds back what its guest writes. */
-    boolean isQuiet() {
-        return quiet.get();
+    boolean isFreezeInProgress() {
+        return freezeInProgress.get();
     }
 
     /** False if that is so already. */
-    boolean becomesQuiet() {
-        return quiet.compareAndSet(false, true);
+    boolean tryBeginFreeze() {
+        return freezeInProgress.compareAndSet(false, true);
     }
 
-    void isLoudAgain() {
-        quiet.set(false);
+    void endFreeze() {
+        freezeInProgress.set(false);
     }
 
     /** Notes why its disks could not be resized; empty: they were. */
-    public void resized(Optional<String> failure) {
+    public void setResizeFailure(Optional<String> failure) {
         resizeFailure = failure;
     }
 
@@ -393,15 +393,15 @@ public final class Replica {
     }
 
     /** Asks the guest once to power off. */
-    void powerDown() {
+    void requestPowerOff() {
         if (manifest.spec().runsOnXen()) {
             new XenGuest(this).shutDown();
         }
         var client = qmp();
         if (client != null) {
-            client.execute("system_powerdown", COMMAND_LIMIT)
+            client.execute("system_powerdown", COMMAND_TIMEOUT)
                     .exceptionally(e -> {
-                        log.warn("{}: could not send the shutdown request", right(), e);
+                        log.warn("{}: could not send the shutdown request", runRight(), e);
                         return null;
                     });
         }
@@ -412,29 +412,29 @@ public final class Replica {
         var client = qmp();
         // libvirt ends or resets its own QEMU, unless it is down.
         if (client != null && manifest.spec().adopted().isEmpty()) {
-            client.execute("quit", COMMAND_LIMIT);
+            client.execute("quit", COMMAND_TIMEOUT);
         }
         Thread.ofVirtual()
-                .name("quit-" + right().vm())
+                .name("quit-" + runRight().vm())
                 .start(() -> {
-                    if (!awaitEnd(COMMAND_LIMIT) && news.isOff()) {
-                        killMain();
+                    if (!awaitExit(COMMAND_TIMEOUT) && guestEvents.isPoweredOff()) {
+                        killMainProcess();
                     }
                 });
     }
 
     /** Kills a replica whose guest QEMU has given up: only a reset would get it to run again. */
-    private void giveUp() {
+    private void killAfterInternalError() {
         log.error(
                 "{} is being killed because QEMU can no longer run the guest: {}",
-                right(),
-                files.lastWords(Role.QEMU));
-        killBecause("could no longer run the guest (internal error)");
+                runRight(),
+                files.logTail(Role.QEMU));
+        killWithReason("could no longer run the guest (internal error)");
     }
 
-    void killBecause(String why) {
-        end.killedFor(why);
-        killMain();
+    void killWithReason(String reason) {
+        exitMonitor.setKillReason(reason);
+        killMainProcess();
     }
 
     /**
@@ -442,46 +442,46 @@ public final class Replica {
      * Only once those are outdated: the guest never runs again, but pending writes may still reach
      * them.
      */
-    public void abandon() throws IOException {
-        var stuck = manifest.qemu().orElseThrow().program();
-        StuckQemu.record(files, stuck);
-        end.killedFor("killed because its fast-path disk is not responding");
-        stuck.kill();
-        leaveDisks();
-        record(manifest.withQemu(new Manifest.Leashed(ProcessId.NONE, ProcessId.NONE)));
-        end.soon();
+    public void abandonStuckQemu() throws IOException {
+        var stuckProcess = manifest.qemu().orElseThrow().program();
+        StuckQemu.record(files, stuckProcess);
+        exitMonitor.setKillReason("killed because its fast-path disk is not responding");
+        stuckProcess.kill();
+        abandonLocalDisks();
+        saveManifest(manifest.withQemu(new Manifest.WatchedProcess(ProcessId.NONE, ProcessId.NONE)));
+        exitMonitor.checkExitAsync();
     }
 
-    public void killMain() {
-        main().ifPresent(leashed -> leashed.program().kill());
+    public void killMainProcess() {
+        mainProcess().ifPresent(process -> process.program().kill());
     }
 
     /** Returns false if the replica has not ended in time. Blocks. */
-    public boolean awaitEnd(Duration limit) {
-        return end.await(limit);
+    public boolean awaitExit(Duration timeout) {
+        return exitMonitor.await(timeout);
     }
 
-    boolean isMainAlive() {
-        return main().map(leashed -> leashed.program().isAlive()).orElse(false);
+    boolean isMainProcessAlive() {
+        return mainProcess().map(process -> process.program().isAlive()).orElse(false);
     }
 
-    public boolean isReleased() {
-        return connections.isReleased();
+    public boolean isDetached() {
+        return connections.isDetached();
     }
 
     void onQemuEvent(String name, JsonNode data) {
         if (name.equals("SHUTDOWN") && manifest.spec().adopted().isPresent()) {
             // libvirt does not wait for the TPM's state to be saved.
-            news.onEvent(name, data);
+            guestEvents.onEvent(name, data);
             afterSavingTpm(() -> {});
         } else if (name.equals("SHUTDOWN")) {
-            afterSavingTpm(() -> news.onEvent(name, data));
+            afterSavingTpm(() -> guestEvents.onEvent(name, data));
         } else {
-            news.onEvent(name, data);
+            guestEvents.onEvent(name, data);
         }
-        standStill.onEvent(name);
+        stopMonitor.onEvent(name);
         if (name.equals("SUSPEND")) {
-            sleep.wake();
+            suspendHandler.wake();
         }
         clock.onEvent(name, System.nanoTime());
         pauses.onEvent(name);
@@ -489,7 +489,7 @@ public final class Replica {
 
     /** A guest shuts its TPM down just before it powers off, which ends QEMU. */
     private void afterSavingTpm(Runnable next) {
-        if (tpm.hasTpm() && tpm.ownsDisk()) {
+        if (tpmSaver.hasTpm() && tpmSaver.isSavingAllowed()) {
             Thread.ofVirtual().start(() -> saveTpmThen(next));
         } else {
             next.run();
@@ -498,9 +498,9 @@ public final class Replica {
 
     private void saveTpmThen(Runnable next) {
         try {
-            tpm.save();
+            tpmSaver.save();
         } catch (IOException e) {
-            log.warn("{}: could not save the TPM state at shutdown", right(), e);
+            log.warn("{}: could not save the TPM state at shutdown", runRight(), e);
         } finally {
             next.run();
         }

@@ -5,7 +5,7 @@ import dev.belay.model.PairAddress;
 import dev.belay.model.VmSpec;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.ImageDependencies;
-import dev.belay.qemu.disk.LegPaths;
+import dev.belay.qemu.disk.DiskCopyPaths;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.ReplicaFiles.Role;
 import java.io.IOException;
@@ -16,46 +16,46 @@ import java.util.stream.Stream;
 
 /** Grants a replica's confined processes what they need at each stage, and nothing else. */
 public record ReplicaAccess(QemuSettings settings, Replica replica) {
-    private static final String STARTUP = "startup";
-    private static final String PEER = "peer";
+    private static final String STARTUP_GROUP = "startup";
+    private static final String PEER_GROUP = "peer";
 
-    public void beforeStorage(boolean confined) throws IOException {
+    public void beforeStorageStart(boolean confined) throws IOException {
         var grants = replica.files().grants(Role.STORAGE);
         grants.reset(confined);
-        var own = resyncFiles();
-        own.add(Grant.socket(replica.files().qmp(Role.STORAGE)));
-        own.add(Grant.read(settings.seekLibrary().toString()));
-        grants.set("own", own);
+        var baseGrants = resyncGrants();
+        baseGrants.add(AccessGrant.socket(replica.files().qmpSocket(Role.STORAGE)));
+        baseGrants.add(AccessGrant.read(settings.seekLibrary().toString()));
+        grants.set("own", baseGrants);
     }
 
     /** Lets the storage daemon open these disks, and the files that they depend on. Blocks. */
-    public void toDisks(List<Integer> disks) throws IOException {
+    public void allowDisks(List<Integer> diskIndexes) throws IOException {
         var grants = replica.files().grants(Role.STORAGE);
         if (grants.isConfined()) {
-            for (var k : disks) {
-                grants.set("disk" + k, disk(spec().disks().get(k)));
+            for (var diskIndex : diskIndexes) {
+                grants.set("disk" + diskIndex, diskGrants(spec().disks().get(diskIndex)));
             }
         }
     }
 
-    private List<Grant> disk(DiskSpec disk) throws IOException {
-        var file = new DiskFiles(settings).file(spec().name(), disk, replica.right().epoch());
-        var grants = new ArrayList<Grant>();
-        grants.add(disk.readOnly() ? Grant.read(file.toString()) : Grant.write(file));
-        var below = ImageDependencies.of(settings, disk);
-        below.read().forEach(path -> grants.add(Grant.read(path)));
-        below.written().forEach(path -> grants.add(Grant.write(path)));
-        below.servers().forEach(nbd -> grants.add(Grant.connect(nbd.getHost(), nbd.getPort())));
+    private List<AccessGrant> diskGrants(DiskSpec disk) throws IOException {
+        var file = new DiskFiles(settings).file(spec().name(), disk, replica.runRight().epoch());
+        var grants = new ArrayList<AccessGrant>();
+        grants.add(disk.readOnly() ? AccessGrant.read(file.toString()) : AccessGrant.write(file));
+        var dependencies = ImageDependencies.of(settings, disk);
+        dependencies.readableFiles().forEach(path -> grants.add(AccessGrant.read(path)));
+        dependencies.writableFiles().forEach(path -> grants.add(AccessGrant.write(path)));
+        dependencies.servers().forEach(nbd -> grants.add(AccessGrant.connect(nbd.getHost(), nbd.getPort())));
         return grants;
     }
 
-    public void beforeQemu(boolean confined) throws IOException {
-        qemu().reset(confined);
-        qemu().set(STARTUP, startup());
-        qemu().set("own", own());
+    public void beforeQemuStart(boolean confined) throws IOException {
+        qemuGrants().reset(confined);
+        qemuGrants().set(STARTUP_GROUP, startupGrants());
+        qemuGrants().set("own", qemuBaseGrants());
         for (var disk : spec().disks()) {
             if (confined && disk.fastPath()) {
-                qemu().set("disk-" + disk.name(), disk(disk));
+                qemuGrants().set("disk-" + disk.name(), diskGrants(disk));
             }
         }
     }
@@ -63,77 +63,77 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
     /**
      * Call before the guest runs: with /dev/net/tun, QEMU could attach to another VM's idle tap.
      */
-    public void afterQemuStarted() {
-        qemu().set(STARTUP, List.of());
+    public void revokeStartupGrants() {
+        qemuGrants().set(STARTUP_GROUP, List.of());
     }
 
-    private List<Grant> startup() {
-        var read =
+    private List<AccessGrant> startupGrants() {
+        var readablePaths =
                 new ArrayList<>(
                         List.of(
-                                replica.files().seed().toString(),
+                                replica.files().cloudInitIso().toString(),
                                 settings.seekLibrary().toString()));
-        spec().boot().ifPresent(boot -> read.addAll(List.of(boot.kernel(), boot.initrd())));
-        spec().cdroms().forEach(drive -> drive.image().ifPresent(read::add));
-        settings.uefi().code(spec().firmware()).map(Path::toString).ifPresent(read::add);
+        spec().boot().ifPresent(boot -> readablePaths.addAll(List.of(boot.kernel(), boot.initrd())));
+        spec().cdroms().forEach(drive -> drive.image().ifPresent(readablePaths::add));
+        settings.uefi().firmwareImage(spec().firmware()).map(Path::toString).ifPresent(readablePaths::add);
         return Stream.of(
-                        read.stream().map(Grant::read),
-                        Stream.of("/dev/kvm", "/dev/net/tun", "/dev/vhost-net").map(Grant::write),
-                        spec().tpmDisk().stream()
-                                .map(_ -> Grant.socket(replica.files().tpmSocket())))
+                        readablePaths.stream().map(AccessGrant::read),
+                        Stream.of("/dev/kvm", "/dev/net/tun", "/dev/vhost-net").map(AccessGrant::write),
+                        spec().tpmDiskIndex().stream()
+                                .map(_ -> AccessGrant.socket(replica.files().tpmSocket())))
                 .flatMap(grants -> grants)
                 .toList();
     }
 
-    private List<Grant> own() {
+    private List<AccessGrant> qemuBaseGrants() {
         var files = replica.files();
-        var own = resyncFiles();
-        own.add(Grant.write(files.serial()));
-        Stream.of(files.qmp(Role.QEMU), files.console(), files.agent(), files.screen())
-                .map(Grant::socket)
-                .forEach(own::add);
+        var baseGrants = resyncGrants();
+        baseGrants.add(AccessGrant.write(files.serialLog()));
+        Stream.of(files.qmpSocket(Role.QEMU), files.consoleSocket(), files.agentSocket(), files.vncSocket())
+                .map(AccessGrant::socket)
+                .forEach(baseGrants::add);
         for (int nic = 0; nic < spec().nics().size(); nic++) {
-            own.add(Grant.socket(files.filter("cmp" + nic)));
-            own.add(Grant.socket(files.filter("out" + nic)));
-            own.add(Grant.socket(files.filter("held" + nic)));
+            baseGrants.add(AccessGrant.socket(files.filterSocket("cmp" + nic)));
+            baseGrants.add(AccessGrant.socket(files.filterSocket("out" + nic)));
+            baseGrants.add(AccessGrant.socket(files.filterSocket("held" + nic)));
         }
-        spec().tpmDisk().ifPresent(_ -> own.add(Grant.socket(files.tpmExport())));
-        own.add(Grant.connect(settings.nbdAddress(), replica.manifest().nbdPort()));
-        var legs = new LegPaths(settings);
-        var epoch = replica.right().epoch();
-        for (var k : spec().mirroredDisks()) {
-            own.add(Grant.write(legs.hidden(spec().name(), spec().disks().get(k), epoch)));
-            own.add(Grant.write(legs.active(spec().name(), spec().disks().get(k), epoch)));
+        spec().tpmDiskIndex().ifPresent(_ -> baseGrants.add(AccessGrant.socket(files.tpmExportSocket())));
+        baseGrants.add(AccessGrant.connect(settings.nbdAddress(), replica.manifest().nbdPort()));
+        var copyPaths = new DiskCopyPaths(settings);
+        var epoch = replica.runRight().epoch();
+        for (var diskIndex : spec().mirroredDiskIndexes()) {
+            baseGrants.add(AccessGrant.write(copyPaths.hiddenOverlay(spec().name(), spec().disks().get(diskIndex), epoch)));
+            baseGrants.add(AccessGrant.write(copyPaths.activeOverlay(spec().name(), spec().disks().get(diskIndex), epoch)));
         }
-        return own;
+        return baseGrants;
     }
 
-    private List<Grant> resyncFiles() {
-        var grants = new ArrayList<Grant>();
-        spec().mirroredDisks().forEach(k -> grants.add(Grant.write(replica.files().sums(k))));
+    private List<AccessGrant> resyncGrants() {
+        var grants = new ArrayList<AccessGrant>();
+        spec().mirroredDiskIndexes().forEach(diskIndex -> grants.add(AccessGrant.write(replica.files().checksums(diskIndex))));
         if (spec().isMirrored()) {
-            grants.add(Grant.write(new LegPaths(settings).flushCounter(spec().name())));
+            grants.add(AccessGrant.write(new DiskCopyPaths(settings).flushCounter(spec().name())));
         }
         return grants;
     }
 
     /** Lets QEMU connect to its secondary, mirror or migration target. */
-    public void toPeer(PairAddress at) {
+    public void allowPeer(PairAddress peer) {
         var ports =
                 Stream.concat(
-                        Stream.of(at.migration(), at.disks()),
-                        at.nics().stream().flatMap(nic -> Stream.of(nic.mirror(), nic.compare())));
-        if (qemu().isConfined()) {
-            qemu().set(PEER, ports.map(port -> Grant.connect(at.host(), port)).toList());
+                        Stream.of(peer.migrationPort(), peer.nbdPort()),
+                        peer.nics().stream().flatMap(nic -> Stream.of(nic.mirror(), nic.compare())));
+        if (qemuGrants().isConfined()) {
+            qemuGrants().set(PEER_GROUP, ports.map(port -> AccessGrant.connect(peer.host(), port)).toList());
         }
     }
 
     /** Another VM may get the peer's ports next. */
-    public void afterPeerLeft() {
-        qemu().revoke(PEER);
+    public void revokePeer() {
+        qemuGrants().revoke(PEER_GROUP);
     }
 
-    private Grants qemu() {
+    private AccessGrants qemuGrants() {
         return replica.files().grants(Role.QEMU);
     }
 

@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
 /** The run folder of one replica and what lies in it. */
 public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     private static final Logger log = LoggerFactory.getLogger(ReplicaFiles.class);
-    private static final int LONGEST_SOCKET_PATH = 107;
+    private static final int MAX_SOCKET_PATH_BYTES = 107;
 
     /** The programs of a replica, each under a leash of its own. */
     public enum Role {
@@ -26,10 +26,10 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         STORAGE("disks"),
         TPM("tpm");
 
-        private final String stem;
+        private final String baseName;
 
-        Role(String stem) {
-            this.stem = stem;
+        Role(String baseName) {
+            this.baseName = baseName;
         }
     }
 
@@ -43,29 +43,29 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     }
 
     /** Every replica's folder, also those whose manifest never came to be. */
-    public static List<ReplicaFiles> all(Path runDir) {
-        var found = new ArrayList<ReplicaFiles>();
-        for (var vm : children(root(runDir), "[a-z][a-z0-9-]{0,39}")) {
-            found.addAll(of(runDir, new VmName(vm.getFileName().toString())));
+    public static List<ReplicaFiles> listAll(Path runDir) {
+        var replicas = new ArrayList<ReplicaFiles>();
+        for (var vmDir : subdirectories(root(runDir), "[a-z][a-z0-9-]{0,39}")) {
+            replicas.addAll(listForVm(runDir, new VmName(vmDir.getFileName().toString())));
         }
-        return found;
+        return replicas;
     }
 
     /** All epochs of one VM. */
-    public static List<ReplicaFiles> of(Path runDir, VmName vm) {
-        return children(root(runDir).resolve(vm.value()), "e\\d{1,18}").stream()
+    public static List<ReplicaFiles> listForVm(Path runDir, VmName vm) {
+        return subdirectories(root(runDir).resolve(vm.value()), "e\\d{1,18}").stream()
                 .map(dir -> dir.getFileName().toString())
                 .map(name -> of(runDir, vm, new Epoch(Long.parseLong(name.substring(1)))))
                 .toList();
     }
 
     /** What somebody else put there is nobody's replica. */
-    private static List<Path> children(Path dir, String named) {
+    private static List<Path> subdirectories(Path dir, String nameRegex) {
         if (!Files.isDirectory(dir)) {
             return List.of();
         }
         try (var files = Files.list(dir)) {
-            return files.filter(file -> file.getFileName().toString().matches(named))
+            return files.filter(file -> file.getFileName().toString().matches(nameRegex))
                     .filter(Files::isDirectory)
                     .sorted()
                     .toList();
@@ -75,8 +75,8 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     }
 
     public boolean socketPathsFit() {
-        return leashSocket(Role.STORAGE).toString().getBytes(StandardCharsets.UTF_8).length
-                <= LONGEST_SOCKET_PATH;
+        return watchdogSocket(Role.STORAGE).toString().getBytes(StandardCharsets.UTF_8).length
+                <= MAX_SOCKET_PATH_BYTES;
     }
 
     public Path manifest() {
@@ -84,29 +84,29 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     }
 
     /** What it is to its pair; absent while it is alone. */
-    public Path pair() {
+    public Path pairState() {
         return dir.resolve("pair.json");
     }
 
     /** This empty file is there once the replica has missed its partner of that epoch. */
-    public Path missed(Epoch partner) {
-        return dir.resolve("missed-" + partner);
+    public Path peerLostMarker(Epoch peer) {
+        return dir.resolve("missed-" + peer);
     }
 
     /**
      * One of the two inner sockets over which a primary's output passes a network card's filters.
      */
-    public Path filter(String name) {
+    public Path filterSocket(String name) {
         return dir.resolve(name);
     }
 
     /** What a copy of a disk holds, for whoever will fill it. */
-    public Path sums(int k) {
-        return dir.resolve("sums" + k);
+    public Path checksums(int diskIndex) {
+        return dir.resolve("sums" + diskIndex);
     }
 
     /** Exists if a verification found that this peer's disks differ from the primary's. */
-    public Path differences(Epoch peer) {
+    public Path differencesMarker(Epoch peer) {
         return dir.resolve("differs." + peer);
     }
 
@@ -115,73 +115,73 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("flushes." + peer);
     }
 
-    public Path qmp(Role role) {
-        return (role == Role.QEMU ? qemuSockets() : dir).resolve(role.stem + ".qmp");
+    public Path qmpSocket(Role role) {
+        return (role == Role.QEMU ? qemuSocketDir() : dir).resolve(role.baseName + ".qmp");
     }
 
     Path libvirtLink() {
         return dir.resolve("libvirt");
     }
 
-    Optional<StartDirectory> libvirt() {
-        return StartDirectory.linkedBy(libvirtLink());
+    Optional<StartDirectory> startDirectory() {
+        return StartDirectory.fromLink(libvirtLink());
     }
 
     /** libvirt's QEMU must not reach the manifest or a watchdog. */
-    private Path qemuSockets() {
-        return libvirt().map(StartDirectory::path).orElse(dir);
+    private Path qemuSocketDir() {
+        return startDirectory().map(StartDirectory::path).orElse(dir);
     }
 
     /** This empty file exists while a secondary does not flush its overlays. */
-    public Path unflushed() {
+    public Path unflushedMarker() {
         return dir.resolve("unflushed");
     }
 
-    public Grants grants(Role role) {
-        return new Grants(dir.resolve(role.stem + ".grants"));
+    public AccessGrants grants(Role role) {
+        return new AccessGrants(dir.resolve(role.baseName + ".grants"));
     }
 
-    Path leashSocket(Role role) {
-        return dir.resolve(role.stem + ".leash");
+    Path watchdogSocket(Role role) {
+        return dir.resolve(role.baseName + ".leash");
     }
 
-    public Path leashStatus(Role role) {
-        return dir.resolve(role.stem + ".status");
+    public Path watchdogStatus(Role role) {
+        return dir.resolve(role.baseName + ".status");
     }
 
     /** What the program and its leash print. */
     Path log(Role role) {
-        return dir.resolve(role.stem + ".log");
+        return dir.resolve(role.baseName + ".log");
     }
 
     /** The guest's serial console. */
-    public Path serial() {
+    public Path serialLog() {
         return dir.resolve("serial.log");
     }
 
     /** The socket by which one talks to the guest agent. */
-    Path agent() {
+    Path agentSocket() {
         return dir.resolve("agent");
     }
 
     /** The socket by which one sees the guest's screen, if it has one. */
-    Path screen() {
+    Path vncSocket() {
         return dir.resolve("screen");
     }
 
     /** The socket by which one talks with the guest's serial console. */
-    Path console() {
+    Path consoleSocket() {
         return dir.resolve("console");
     }
 
     /** The socket on which swtpm waits for QEMU. */
     public Path tpmSocket() {
-        return qemuSockets().resolve("tpm.sock");
+        return qemuSocketDir().resolve("tpm.sock");
     }
 
     /** The socket on which QEMU exports the disk for the TPM's state. */
-    Path tpmExport() {
-        return qemuSockets().resolve("tpm.nbd");
+    Path tpmExportSocket() {
+        return qemuSocketDir().resolve("tpm.nbd");
     }
 
     /** The working directory of swtpm. */
@@ -194,21 +194,21 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     }
 
     /** The medium that tells a guest of its first start, if its specification does. */
-    public Path seed() {
+    public Path cloudInitIso() {
         return dir.resolve("seed.iso");
     }
 
     /** Where QEMU puts a picture of the guest's screen for a moment. */
-    Path picture(long number) {
+    Path screenshot(long number) {
         return dir.resolve("picture" + number + ".png");
     }
 
     /** The program's last words, for an error message. */
-    public String lastWords(Role role) {
+    public String logTail(Role role) {
         try {
             var lines = Files.readAllLines(log(role), StandardCharsets.ISO_8859_1);
-            var told = lines.subList(Math.max(0, lines.size() - 3), lines.size());
-            return told.isEmpty() ? "no output" : String.join("; ", told);
+            var lastLines = lines.subList(Math.max(0, lines.size() - 3), lines.size());
+            return lastLines.isEmpty() ? "no output" : String.join("; ", lastLines);
         } catch (IOException e) {
             return "no log file";
         }
@@ -221,7 +221,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     /** Deletes the VM's folder, too, when that is then empty. What its guest said last is kept. */
     public void delete() throws IOException {
         try {
-            ConsoleLogs.keep(this);
+            ConsoleLogs.save(this);
         } catch (IOException | RuntimeException e) {
             log.warn("Could not save the last serial console output of {} {}", vm, epoch, e);
         }
@@ -235,9 +235,9 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
             Files.deleteIfExists(manifest());
             Files.deleteIfExists(dir);
         }
-        var vm = dir.getParent();
-        if (vm != null && children(vm, ".*").isEmpty()) {
-            Files.deleteIfExists(vm);
+        var vmDir = dir.getParent();
+        if (vmDir != null && subdirectories(vmDir, ".*").isEmpty()) {
+            Files.deleteIfExists(vmDir);
         }
     }
 }

@@ -1,11 +1,11 @@
 package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.qmp.QmpListener;
-import dev.belay.qemu.qmp.QmpTap;
+import dev.belay.qemu.qmp.QmpRecorder;
 import dev.belay.qemu.replica.ReplicaFiles.Role;
 import dev.belay.replica.HypervisorException;
 import java.nio.file.Path;
@@ -20,25 +20,25 @@ import org.slf4j.LoggerFactory;
  */
 public final class ReplicaQmp {
     private static final Logger log = LoggerFactory.getLogger(Replica.class);
-    private static final Duration RECONNECT_LIMIT = Duration.ofSeconds(5);
-    private static final long RECONNECT_PAUSE_MILLIS = 1_000;
-    private static final long TOGETHER_MILLIS = 100;
+    private static final Duration RECONNECT_TIMEOUT = Duration.ofSeconds(5);
+    private static final long RECONNECT_DELAY_MILLIS = 1_000;
+    private static final long QEMU_EXIT_GRACE_MILLIS = 100;
 
     private final Replica replica;
-    private final ReplicaEnd end;
-    private final GuestNews news;
+    private final ReplicaExitMonitor exitMonitor;
+    private final GuestEventHandler guestEvents;
     private final GuestClock clock;
 
     /** This process has let go of it: it lives on, and this object hears no more of it. */
-    private volatile boolean released;
+    private volatile boolean detached;
 
     private volatile @Nullable QmpClient qmp;
     private volatile @Nullable QmpClient storageQmp;
 
-    ReplicaQmp(Replica replica, ReplicaEnd end, GuestNews news, GuestClock clock) {
+    ReplicaQmp(Replica replica, ReplicaExitMonitor exitMonitor, GuestEventHandler guestEvents, GuestClock clock) {
         this.replica = replica;
-        this.end = end;
-        this.news = news;
+        this.exitMonitor = exitMonitor;
+        this.guestEvents = guestEvents;
         this.clock = clock;
     }
 
@@ -51,42 +51,42 @@ public final class ReplicaQmp {
         var client = storageQmp;
         if (client == null || !client.isOpen()) {
             throw new HypervisorException(
-                    "The storage daemon for " + replica.right() + " is not responding.", true);
+                    "The storage daemon for " + replica.runRight() + " is not responding.", true);
         }
         return client;
     }
 
     /** Connects to QEMU and notices its end from here on. */
-    public QmpClient connectQemu(Duration patience) {
-        replica.watchMain();
+    public QmpClient connectQemu(Duration timeout) {
+        replica.watchMainProcess();
         var client =
-                Waiting.reply(
+                Await.result(
                         QmpClient.connect(
-                                replica.files().qmp(Role.QEMU),
-                                patience,
+                                replica.files().qmpSocket(Role.QEMU),
+                                timeout,
                                 new QemuListener(),
-                                QmpTap.fromEnvironment(name())));
+                                QmpRecorder.fromEnvironment(recordingName())));
         qmp = client;
-        clock.keep();
-        replica.tpm().start();
+        clock.start();
+        replica.tpmSaver().start();
         return client;
     }
 
     /** Connects to the storage daemon; when it is lost, all disks are. */
-    public QmpClient connectStorage(Duration patience) {
+    public QmpClient connectStorage(Duration timeout) {
         var client =
-                Waiting.reply(
+                Await.result(
                         QmpClient.connect(
-                                replica.files().qmp(Role.STORAGE),
-                                patience,
+                                replica.files().qmpSocket(Role.STORAGE),
+                                timeout,
                                 new StorageListener(),
-                                QmpTap.fromEnvironment(name() + "-disks")));
+                                QmpRecorder.fromEnvironment(recordingName() + "-disks")));
         storageQmp = client;
         return client;
     }
 
-    private String name() {
-        return replica.right().vm() + "-" + replica.right().epoch();
+    private String recordingName() {
+        return replica.runRight().vm() + "-" + replica.runRight().epoch();
     }
 
     void closeStorage() {
@@ -98,91 +98,91 @@ public final class ReplicaQmp {
     }
 
     /** The file of a disk as this server has it open. Blocks. */
-    Optional<Path> fileOf(int disk) {
+    Optional<Path> diskFile(int diskIndex) {
         var client =
-                DiskNodes.isHandedOver(replica.manifest().spec().disks().get(disk))
+                DiskNodes.isHandedOverToQemu(replica.manifest().spec().disks().get(diskIndex))
                         ? qmp
                         : storageQmp;
         if (client == null || !client.isOpen()) {
             return Optional.empty();
         }
         try {
-            return Waiting.reply(client.execute("query-named-block-nodes", Replica.COMMAND_LIMIT))
+            return Await.result(client.execute("query-named-block-nodes", Replica.COMMAND_TIMEOUT))
                     .valueStream()
-                    .filter(node -> node.path("node-name").asText().equals("file" + disk))
+                    .filter(node -> node.path("node-name").asText().equals("file" + diskIndex))
                     .map(node -> Path.of(node.path("file").asText()))
                     .findFirst();
         } catch (QmpException e) {
-            log.debug("{} did not report the path of disk {}", replica.right(), disk, e);
+            log.debug("{} did not report the path of disk {}", replica.runRight(), diskIndex, e);
             return Optional.empty();
         }
     }
 
-    private boolean isStorageGone() {
+    private boolean hasStorageExited() {
         return replica.manifest()
                 .storage()
-                .filter(leashed -> !leashed.program().isAlive())
+                .filter(process -> !process.program().isAlive())
                 .isPresent();
     }
 
     /** Tries to connect until QEMU answers or is gone. Its leash holds it meanwhile. */
     void reconnect() {
-        while (!released && !end.isBegun() && replica.isMainAlive()) {
-            var client = replica.isHolder() ? storageQmp : qmp;
+        while (!detached && !exitMonitor.isExitDetected() && replica.isMainProcessAlive()) {
+            var client = replica.isMirror() ? storageQmp : qmp;
             if (client != null && client.isOpen()) {
                 return;
             }
-            log.warn("{} is running but not responding on QMP; reconnecting", replica.right());
+            log.warn("{} is running but not responding on QMP; reconnecting", replica.runRight());
             try {
                 // One that stood when this process of the node came up was never connected to.
                 if (storageQmp == null) {
-                    meetStorage(RECONNECT_LIMIT);
+                    reconnectStorage(RECONNECT_TIMEOUT);
                 }
-                if (!replica.manifest().isHolder()) {
-                    replica.catchUp(connectQemu(RECONNECT_LIMIT));
+                if (!replica.manifest().isMirror()) {
+                    replica.reconcileGuestState(connectQemu(RECONNECT_TIMEOUT));
                 }
             } catch (QmpException e) {
-                log.error("{} is not responding on QMP: {}", replica.right(), e.getMessage());
+                log.error("{} is not responding on QMP: {}", replica.runRight(), e.getMessage());
             }
-            if (!Waiting.millis(RECONNECT_PAUSE_MILLIS)) {
+            if (!Await.sleepMillis(RECONNECT_DELAY_MILLIS)) {
                 return;
             }
         }
-        if (!replica.isMainAlive()) {
-            end.soon();
+        if (!replica.isMainProcessAlive()) {
+            exitMonitor.checkExitAsync();
         }
     }
 
     /** Takes over a replica that a new process of the node has found alive. */
-    public void adopt(Duration patience) {
+    public void reattach(Duration timeout) {
         try {
-            meetStorage(patience);
-            if (replica.manifest().isHolder()) {
-                replica.watchMain();
+            reconnectStorage(timeout);
+            if (replica.manifest().isMirror()) {
+                replica.watchMainProcess();
             } else {
-                replica.catchUp(connectQemu(patience));
+                replica.reconcileGuestState(connectQemu(timeout));
             }
         } catch (QmpException e) {
             log.error(
-                    "{} is still running but not responding: {}", replica.right(), e.getMessage());
-            replica.watchMain();
-            Thread.ofVirtual().name("reconnect-" + replica.right().vm()).start(this::reconnect);
+                    "{} is still running but not responding: {}", replica.runRight(), e.getMessage());
+            replica.watchMainProcess();
+            Thread.ofVirtual().name("reconnect-" + replica.runRight().vm()).start(this::reconnect);
         }
     }
 
-    private void meetStorage(Duration patience) {
-        if (!replica.manifest().isHolder() && isStorageGone()) {
-            news.allDisksFailed("the storage daemon has exited");
+    private void reconnectStorage(Duration timeout) {
+        if (!replica.manifest().isMirror() && hasStorageExited()) {
+            guestEvents.reportAllDisksFailed("the storage daemon has exited");
         } else if (replica.manifest().storage().isPresent()) {
-            connectStorage(patience);
+            connectStorage(timeout);
         }
     }
 
     /**
      * Lets go of the replica as it is: it lives on, and a later process of the node may adopt it.
      */
-    public void release() {
-        released = true;
+    public void detach() {
+        detached = true;
         for (var client : new QmpClient[] {qmp, storageQmp}) {
             if (client != null) {
                 client.close();
@@ -190,8 +190,8 @@ public final class ReplicaQmp {
         }
     }
 
-    boolean isReleased() {
-        return released;
+    boolean isDetached() {
+        return detached;
     }
 
     private final class QemuListener implements QmpListener {
@@ -201,8 +201,8 @@ public final class ReplicaQmp {
         }
 
         @Override
-        public void onClose(String why) {
-            end.soon();
+        public void onClose(String reason) {
+            exitMonitor.checkExitAsync();
         }
     }
 
@@ -210,26 +210,26 @@ public final class ReplicaQmp {
     private final class StorageListener implements QmpListener {
         @Override
         public void onEvent(String name, JsonNode data) {
-            log.debug("{} disks: {} {}", replica.right(), name, data);
+            log.debug("{} disks: {} {}", replica.runRight(), name, data);
         }
 
         @Override
-        public void onClose(String why) {
-            if (!replica.isHolder() && replica.manifest().storage().isPresent()) {
-                Thread.ofVirtual().start(() -> lost(why));
+        public void onClose(String reason) {
+            if (!replica.isMirror() && replica.manifest().storage().isPresent()) {
+                Thread.ofVirtual().start(() -> onStorageLost(reason));
             }
         }
 
-        private void lost(String why) {
-            replica.holdGuest();
+        private void onStorageLost(String reason) {
+            replica.pauseUnpairedGuest();
             // When all end together, the end of QEMU is the news.
-            if (!Waiting.millis(TOGETHER_MILLIS)
-                    || released
-                    || !replica.isMainAlive()
-                    || end.isBegun()) {
+            if (!Await.sleepMillis(QEMU_EXIT_GRACE_MILLIS)
+                    || detached
+                    || !replica.isMainProcessAlive()
+                    || exitMonitor.isExitDetected()) {
                 return;
             }
-            news.allDisksFailed("the storage daemon has exited (" + why + ")");
+            guestEvents.reportAllDisksFailed("the storage daemon has exited (" + reason + ")");
         }
     }
 }

@@ -6,7 +6,7 @@ import dev.belay.model.DiskSpec;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmSpec;
 import dev.belay.os.TimeMark;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
@@ -29,9 +29,9 @@ import java.util.stream.Collectors;
 public final class StorageDaemon {
     static final String IOTHREAD = "io0";
 
-    private static final int PORT_ATTEMPTS = 5;
-    private static final long LONGEST_PAUSE = 1000;
-    private static final Pattern IN_USE = Pattern.compile("Failed to (get|lock)\\b");
+    private static final int MAX_PORT_ATTEMPTS = 5;
+    private static final long MAX_BACKOFF_MILLIS = 1000;
+    private static final Pattern LOCK_ERROR = Pattern.compile("Failed to (get|lock)\\b");
 
     private final QemuSettings settings;
     private final QmpClient qmp;
@@ -44,89 +44,89 @@ public final class StorageDaemon {
     /**
      * Opens and exports disks; answers the port.
      *
-     * @param disks by their numbers in the spec
+     * @param diskIndexes by their numbers in the spec
      */
-    public int serve(RunRight right, VmSpec spec, DiskFiles files, List<Integer> disks) {
+    public int serve(RunRight runRight, VmSpec spec, DiskFiles files, List<Integer> diskIndexes) {
         // All is sent before the first answer is waited for; the daemon does it in this order.
-        var opened = new ArrayList<Runnable>();
-        for (var k : disks) {
-            opened.addAll(open(right, spec, k, files));
+        var pendingOpens = new ArrayList<Runnable>();
+        for (var diskIndex : diskIndexes) {
+            pendingOpens.addAll(open(runRight, spec, diskIndex, files));
         }
-        var port = freePort();
-        var listening = send("nbd-server-start", server(port));
-        opened.forEach(Runnable::run);
-        port = listen(port, listening);
-        var exported = new ArrayList<Runnable>();
-        for (var k : disks) {
-            var disk = spec.disks().get(k);
-            var path = files.file(spec.name(), disk, right.epoch());
-            var answer = send("block-export-add", export(right, spec, k).put("iothread", IOTHREAD));
+        var port = findFreePort();
+        var listenReply = send("nbd-server-start", serverArguments(port));
+        pendingOpens.forEach(Runnable::run);
+        port = awaitListening(port, listenReply);
+        var pendingExports = new ArrayList<Runnable>();
+        for (var diskIndex : diskIndexes) {
+            var disk = spec.disks().get(diskIndex);
+            var path = files.file(spec.name(), disk, runRight.epoch());
+            var reply = send("block-export-add", exportArguments(runRight, spec, diskIndex).put("iothread", IOTHREAD));
             // Who only reads the file keeps it from being written, not from being opened.
-            exported.add(() -> added(disk, path, answer));
+            pendingExports.add(() -> awaitAdded(disk, path, reply));
         }
-        exported.forEach(Runnable::run);
+        pendingExports.forEach(Runnable::run);
         return port;
     }
 
     /** Likewise, when whoever uses them lets them go. */
-    public int listenAndServeWhenFree(
-            RunRight right,
+    public int listenAndServeWhenUnlocked(
+            RunRight runRight,
             VmSpec spec,
             DiskFiles files,
-            List<Integer> disks,
-            Duration limit,
-            Runnable check) {
-        var first = freePort();
-        var port = listen(first, send("nbd-server-start", server(first)));
-        serveWhenFree(right, spec, files, disks, limit, check);
+            List<Integer> diskIndexes,
+            Duration timeout,
+            Runnable abortCheck) {
+        var firstPort = findFreePort();
+        var port = awaitListening(firstPort, send("nbd-server-start", serverArguments(firstPort)));
+        serveWhenUnlocked(runRight, spec, files, diskIndexes, timeout, abortCheck);
         return port;
     }
 
     /**
      * Likewise, but its port is known already. May be repeated after any failure in between.
      *
-     * @param check called before each try; ends the waiting when it fails
+     * @param abortCheck called before each try; ends the waiting when it fails
      */
-    public void serveWhenFree(
-            RunRight right,
+    public void serveWhenUnlocked(
+            RunRight runRight,
             VmSpec spec,
             DiskFiles files,
-            List<Integer> disks,
-            Duration limit,
-            Runnable check) {
-        var begun = TimeMark.now();
-        var opened = names("query-named-block-nodes", "node-name");
-        var exported = names("query-block-exports", "id");
-        for (var k : disks) {
-            var disk = spec.disks().get(k);
-            var path = files.file(spec.name(), disk, right.epoch());
-            BiConsumer<String, ObjectNode> whenFree =
+            List<Integer> diskIndexes,
+            Duration timeout,
+            Runnable abortCheck) {
+        var startNanos = TimeMark.now();
+        var existingNodes = queryNames("query-named-block-nodes", "node-name");
+        var existingExports = queryNames("query-block-exports", "id");
+        for (var diskIndex : diskIndexes) {
+            var disk = spec.disks().get(diskIndex);
+            var path = files.file(spec.name(), disk, runRight.epoch());
+            BiConsumer<String, ObjectNode> executeWhenUnlocked =
                     (command, arguments) -> {
-                        while (!isAdded(
+                        while (!tryAwaitAdded(
                                 send(command, arguments),
                                 disk,
                                 path,
-                                begun.isOlderThan(limit))) {
-                            pause(begun.elapsed());
-                            check.run();
+                                startNanos.isOlderThan(timeout))) {
+                            backOff(startNanos.elapsed());
+                            abortCheck.run();
                         }
                     };
-            for (var node : DiskNodes.served(disk, k, path)) {
-                if (!opened.contains(node.path("node-name").asText())) {
-                    whenFree.accept("blockdev-add", node);
+            for (var node : DiskNodes.forStorageDaemon(disk, diskIndex, path)) {
+                if (!existingNodes.contains(node.path("node-name").asText())) {
+                    executeWhenUnlocked.accept("blockdev-add", node);
                 }
             }
-            var export = QemuCommand.export(spec, k, right.epoch());
-            if (!exported.contains(export)) {
-                var arguments = export(right, spec, k);
+            var export = QemuCommand.exportName(spec, diskIndex, runRight.epoch());
+            if (!existingExports.contains(export)) {
+                var arguments = exportArguments(runRight, spec, diskIndex);
                 // A daemon that 0.2.0 started has none.
-                if (Waiting.reply(send("qom-list", QmpClient.arguments().put("path", "/objects")))
+                if (Await.result(send("qom-list", QmpClient.arguments().put("path", "/objects")))
                         .findValuesAsText("name")
                         .contains(IOTHREAD)) {
                     arguments.put("iothread", IOTHREAD);
                 }
                 // A migration source on the fast path lets others open the file, but not write.
-                whenFree.accept("block-export-add", arguments);
+                executeWhenUnlocked.accept("block-export-add", arguments);
             }
         }
     }
@@ -135,49 +135,49 @@ public final class StorageDaemon {
      * Another server's handing over takes milliseconds, and a file server's forgetting of a dead
      * one a minute: each pause is a small part of what was waited before.
      */
-    private static void pause(Duration waited) {
-        Waiting.millis(Math.clamp(waited.toMillis() / 20, Waiting.POLL_MILLIS, LONGEST_PAUSE));
+    private static void backOff(Duration elapsed) {
+        Await.sleepMillis(Math.clamp(elapsed.toMillis() / 20, Await.POLL_MILLIS, MAX_BACKOFF_MILLIS));
     }
 
-    private Set<String> names(String query, String key) {
-        return Waiting.reply(send(query, QmpClient.arguments()))
+    private Set<String> queryNames(String query, String key) {
+        return Await.result(send(query, QmpClient.arguments()))
                 .valueStream()
-                .map(one -> one.path(key).asText())
+                .map(entry -> entry.path(key).asText())
                 .collect(Collectors.toSet());
     }
 
     /** False: somebody else uses it still. */
-    private boolean isAdded(
-            CompletionStage<JsonNode> answer, DiskSpec disk, Path path, boolean isLast) {
+    private boolean tryAwaitAdded(
+            CompletionStage<JsonNode> reply, DiskSpec disk, Path path, boolean isLastAttempt) {
 
         try {
-            Waiting.reply(answer);
+            Await.result(reply);
             return true;
         } catch (QmpException e) {
-            if (!isLast && isInUse(e)) {
+            if (!isLastAttempt && isLockConflict(e)) {
                 return false;
             }
-            throw failed(disk, path, e);
+            throw openFailure(disk, path, e);
         }
     }
 
-    private static ObjectNode export(RunRight right, VmSpec spec, int k) {
-        var name = QemuCommand.export(spec, k, right.epoch());
+    private static ObjectNode exportArguments(RunRight runRight, VmSpec spec, int diskIndex) {
+        var name = QemuCommand.exportName(spec, diskIndex, runRight.epoch());
         return QmpClient.arguments()
                 .put("type", "nbd")
                 .put("id", name)
-                .put("node-name", "leg" + k)
+                .put("node-name", "leg" + diskIndex)
                 .put("name", name)
-                .put("writable", !spec.disks().get(k).readOnly());
+                .put("writable", !spec.disks().get(diskIndex).readOnly());
     }
 
     /** Each of the answers waits for its own. */
-    private List<Runnable> open(RunRight right, VmSpec spec, int k, DiskFiles files) {
-        var disk = spec.disks().get(k);
-        var path = files.file(spec.name(), disk, right.epoch());
-        return DiskNodes.served(disk, k, path).stream()
+    private List<Runnable> open(RunRight runRight, VmSpec spec, int diskIndex, DiskFiles files) {
+        var disk = spec.disks().get(diskIndex);
+        var path = files.file(spec.name(), disk, runRight.epoch());
+        return DiskNodes.forStorageDaemon(disk, diskIndex, path).stream()
                 .map(node -> send("blockdev-add", node))
-                .<Runnable>map(answer -> () -> added(disk, path, answer))
+                .<Runnable>map(reply -> () -> awaitAdded(disk, path, reply))
                 .toList();
     }
 
@@ -186,9 +186,9 @@ public final class StorageDaemon {
      *
      * @param name of both the export and its node
      */
-    public void exportAgain(String name, DiskSpec disk, Path path) {
-        added(disk, path, send("blockdev-add", DiskNodes.direct(name, disk, 0, path)));
-        added(
+    public void addUnlockedExport(String name, DiskSpec disk, Path path) {
+        awaitAdded(disk, path, send("blockdev-add", DiskNodes.forFastPath(name, disk, 0, path)));
+        awaitAdded(
                 disk,
                 path,
                 send(
@@ -202,86 +202,86 @@ public final class StorageDaemon {
     }
 
     /** Replaces a disk's NBD export with a FUSE mount on this file. */
-    void exportAsFile(RunRight right, VmSpec spec, int k, Path file) {
-        remove(QemuCommand.export(spec, k, right.epoch()), List.of());
-        var export = export(right, spec, k).put("type", "fuse").put("mountpoint", file.toString());
+    void exportAsFile(RunRight runRight, VmSpec spec, int diskIndex, Path file) {
+        removeExport(QemuCommand.exportName(spec, diskIndex, runRight.epoch()), List.of());
+        var export = exportArguments(runRight, spec, diskIndex).put("type", "fuse").put("mountpoint", file.toString());
         export.remove("name");
-        added(spec.disks().get(k), file, send("block-export-add", export));
+        awaitAdded(spec.disks().get(diskIndex), file, send("block-export-add", export));
     }
 
     /** Closes the disks among these that QEMU opens itself. May be repeated. */
-    public void handOver(RunRight right, VmSpec spec, List<Integer> disks) {
-        for (var k : disks) {
-            if (DiskNodes.isHandedOver(spec.disks().get(k))) {
-                remove(
-                        QemuCommand.export(spec, k, right.epoch()),
-                        List.of("leg" + k, "lock" + k, "file" + k));
+    public void handOverToQemu(RunRight runRight, VmSpec spec, List<Integer> diskIndexes) {
+        for (var diskIndex : diskIndexes) {
+            if (DiskNodes.isHandedOverToQemu(spec.disks().get(diskIndex))) {
+                removeExport(
+                        QemuCommand.exportName(spec, diskIndex, runRight.epoch()),
+                        List.of("leg" + diskIndex, "lock" + diskIndex, "file" + diskIndex));
             }
         }
     }
 
     /** Removes an export, and then these nodes, as far as they exist. */
-    public void remove(String export, List<String> nodes) {
-        if (names("query-block-exports", "id").contains(export)) {
-            Waiting.reply(
+    public void removeExport(String export, List<String> nodes) {
+        if (queryNames("query-block-exports", "id").contains(export)) {
+            Await.result(
                     send(
                             "block-export-del",
                             QmpClient.arguments().put("id", export).put("mode", "hard")));
-            if (!Waiting.until(
-                    settings.patience(),
-                    () -> !names("query-block-exports", "id").contains(export))) {
+            if (!Await.until(
+                    settings.timeout(),
+                    () -> !queryNames("query-block-exports", "id").contains(export))) {
                 throw new HypervisorException("The NBD export " + export + " is still busy.", true);
             }
         }
         nodes.stream()
-                .filter(names("query-named-block-nodes", "node-name")::contains)
+                .filter(queryNames("query-named-block-nodes", "node-name")::contains)
                 .forEach(node ->
-                        Waiting.reply(
+                        Await.result(
                                 send(
                                         "blockdev-del",
                                         QmpClient.arguments().put("node-name", node))));
     }
 
-    private static void added(DiskSpec disk, Path path, CompletionStage<JsonNode> answer) {
+    private static void awaitAdded(DiskSpec disk, Path path, CompletionStage<JsonNode> reply) {
         try {
-            Waiting.reply(answer);
+            Await.result(reply);
         } catch (QmpException e) {
-            throw failed(disk, path, e);
+            throw openFailure(disk, path, e);
         }
     }
 
     /** As QEMU says it: 'Failed to get "write" lock', say. */
-    private static boolean isInUse(QmpException why) {
-        return IN_USE.matcher(why.description()).find();
+    private static boolean isLockConflict(QmpException e) {
+        return LOCK_ERROR.matcher(e.description()).find();
     }
 
-    private static HypervisorException failed(DiskSpec disk, Path path, QmpException e) {
-        var why = e.description();
-        return isInUse(e)
+    private static HypervisorException openFailure(DiskSpec disk, Path path, QmpException e) {
+        var reason = e.description();
+        return isLockConflict(e)
                 ? new HypervisorException(
                         "Disk '"
                                 + disk.name()
                                 + "' at "
                                 + path
                                 + " is in use by another server or program ("
-                                + why.lines().findFirst().orElse(why)
+                                + reason.lines().findFirst().orElse(reason)
                                 + "). Belay will retry. NFS can hold a failed server's lock for several minutes.",
                         false)
                 : new HypervisorException(
-                        "Disk '" + disk.name() + "' at " + path + " cannot be opened: " + why,
+                        "Disk '" + disk.name() + "' at " + path + " cannot be opened: " + reason,
                         true);
     }
 
     /** A free port is free only until somebody takes it; hence the attempts. */
-    private int listen(int firstPort, CompletionStage<JsonNode> firstAnswer) {
+    private int awaitListening(int firstPort, CompletionStage<JsonNode> firstReply) {
         var port = firstPort;
-        var answer = firstAnswer;
+        var reply = firstReply;
         for (var attempt = 1; ; attempt++) {
             try {
-                Waiting.reply(answer);
+                Await.result(reply);
                 return port;
             } catch (QmpException e) {
-                if (attempt == PORT_ATTEMPTS || e.kind() != QmpException.Kind.REFUSED) {
+                if (attempt == MAX_PORT_ATTEMPTS || e.kind() != QmpException.Kind.REFUSED) {
                     throw new HypervisorException(
                             "The storage daemon cannot listen on "
                                     + settings.nbdAddress()
@@ -289,13 +289,13 @@ public final class StorageDaemon {
                                     + e.description(),
                             true);
                 }
-                port = freePort();
-                answer = send("nbd-server-start", server(port));
+                port = findFreePort();
+                reply = send("nbd-server-start", serverArguments(port));
             }
         }
     }
 
-    private ObjectNode server(int port) {
+    private ObjectNode serverArguments(int port) {
         var address =
                 QmpClient.arguments()
                         .put("host", settings.nbdAddress())
@@ -305,7 +305,7 @@ public final class StorageDaemon {
         return server;
     }
 
-    private int freePort() {
+    private int findFreePort() {
         try (var socket = new ServerSocket(0, 1, InetAddress.getByName(settings.nbdAddress()))) {
             return socket.getLocalPort();
         } catch (IOException e) {

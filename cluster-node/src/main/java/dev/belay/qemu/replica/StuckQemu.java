@@ -15,25 +15,25 @@ public final class StuckQemu {
     private StuckQemu() {}
 
     static void record(ReplicaFiles files, ProcessId qemu) throws IOException {
-        DurableFile.write(note(files), StoredJson.MAPPER.writeValueAsString(qemu));
+        DurableFile.write(markerFile(files), StoredJson.MAPPER.writeValueAsString(qemu));
     }
 
-    public static void refuseWhileAlive(ReplicaFiles files) throws IOException {
-        var note = note(files);
-        if (Files.notExists(note)) {
+    public static void requireExited(ReplicaFiles files) throws IOException {
+        var marker = markerFile(files);
+        if (Files.notExists(marker)) {
             return;
         }
-        var qemu = StoredJson.MAPPER.readValue(note.toFile(), ProcessId.class);
+        var qemu = StoredJson.MAPPER.readValue(marker.toFile(), ProcessId.class);
         if (qemu.isAlive()) {
             throw new HypervisorException(
                     "An earlier QEMU of %s (PID %d) is still waiting for this server's storage. Fix the storage or reboot the server."
                             .formatted(files.vm(), qemu.pid()),
                     true);
         }
-        Files.delete(note);
+        Files.delete(marker);
     }
 
-    private static Path note(ReplicaFiles files) {
+    private static Path markerFile(ReplicaFiles files) {
         return files.runDir().resolve("stuck-" + files.vm());
     }
 }

@@ -5,7 +5,7 @@ import dev.belay.os.Directories;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.TpmSlots;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.libvirt.Definition;
+import dev.belay.qemu.libvirt.DomainDefinition;
 import dev.belay.qemu.replica.ReplicaFiles.Role;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -27,9 +27,9 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
      */
     public static List<String> command(QemuSettings settings, VmSpec spec, Path socket) {
         boolean hasProfile =
-                spec.adopted().isPresent() && Definition.of(spec).tpmProfile().isPresent();
+                spec.adopted().isPresent() && DomainDefinition.of(spec).tpmProfile().isPresent();
         return List.of(
-                (hasProfile ? QemuSettings.program("", "swtpm") : settings.swtpm()).toString(),
+                (hasProfile ? QemuSettings.findProgram("", "swtpm") : settings.swtpm()).toString(),
                 "socket",
                 "--tpm2",
                 "--tpmstate",
@@ -42,33 +42,33 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
     public void prepare(boolean confined) throws IOException {
         var files = replica.files();
         Files.deleteIfExists(files.tpmSocket());
-        var outer = files.tpmDirectory().resolve("..").normalize();
-        Directories.delete(outer);
+        var parentDir = files.tpmDirectory().resolve("..").normalize();
+        Directories.delete(parentDir);
         // swtpm's user is not known yet. The outer directory keeps everybody else out.
-        Files.createDirectory(outer);
-        setMode(outer, "rwx------");
+        Files.createDirectory(parentDir);
+        setMode(parentDir, "rwx------");
         Files.createDirectory(files.tpmDirectory());
         setMode(files.tpmDirectory(), "rwxrwxrwx");
         var grants = files.grants(Role.TPM);
         grants.reset(confined);
-        grants.set("own", List.of(Grant.socket(files.tpmSocket())));
+        grants.set("own", List.of(AccessGrant.socket(files.tpmSocket())));
     }
 
     /** Gives swtpm the state on this server's copy of the disk, for a cold start. */
     public void restore() throws IOException {
-        var saved = saved();
-        if (saved.isPresent()) {
-            Files.write(replica.files().tpmState(), saved.get());
+        var savedState = readSavedState();
+        if (savedState.isPresent()) {
+            Files.write(replica.files().tpmState(), savedState.get());
             setMode(replica.files().tpmState(), "rw-r--r--");
         }
     }
 
-    private Optional<byte[]> saved() {
+    private Optional<byte[]> readSavedState() {
         var spec = replica.manifest().spec();
-        var disk = spec.disks().get(spec.tpmDisk().orElseThrow());
-        var file = new DiskFiles(settings).file(spec.name(), disk, replica.right().epoch());
+        var disk = spec.disks().get(spec.tpmDiskIndex().orElseThrow());
+        var file = new DiskFiles(settings).file(spec.name(), disk, replica.runRight().epoch());
         try (var in = Files.newInputStream(file)) {
-            return TpmSlots.load(in.readNBytes(2 * TpmSlots.SLOT));
+            return TpmSlots.load(in.readNBytes(2 * TpmSlots.SLOT_BYTES));
         } catch (IOException e) {
             // A new TPM would lock BitLocker, and its first save would destroy what is left.
             throw new HypervisorException(

@@ -1,10 +1,10 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.model.Adopted;
+import dev.belay.model.AdoptedDomain;
 import dev.belay.model.VmSpec;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.host.XenHost;
 import dev.belay.qemu.libvirt.StartDefinition;
 import dev.belay.qemu.libvirt.StartDirectory;
@@ -26,43 +26,43 @@ import org.slf4j.LoggerFactory;
  */
 public record XenGuest(Replica replica) {
     private static final Logger log = LoggerFactory.getLogger(XenGuest.class);
-    private static final Virsh VIRSH = new Virsh(Adopted.Driver.XEN);
-    private static final Duration LIMIT = Duration.ofSeconds(30);
+    private static final Virsh VIRSH = new Virsh(AdoptedDomain.Driver.XEN);
+    private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(30);
     private static final long POLL_MILLIS = 1000;
 
     /** Polling takes at most about a twentieth of a slow dom0's time. */
-    private static final int IDLE_FACTOR = 20;
+    private static final int SLEEP_TO_POLL_RATIO = 20;
 
     /** Creates the domain paused, on the storage daemon's disks and under its watchdog. */
     public void create(StorageDaemon storage) throws IOException {
         var spec = replica.manifest().spec();
-        var directory = replica.libvirt().prepare();
+        var directory = replica.libvirt().createStartDirectory();
         var devices = new ArrayList<Path>();
         for (int k = 0; k < spec.disks().size(); k++) {
-            storage.exportAsFile(replica.right(), spec, k, directory.disk(k));
+            storage.exportAsFile(replica.runRight(), spec, k, directory.disk(k));
             // Xen's own script would leak its loop device once the daemon is gone.
-            var loop =
+            var losetup =
                     Tool.run(
-                            LIMIT,
+                            COMMAND_TIMEOUT,
                             List.of("losetup", "--find", "--show", directory.disk(k).toString()));
-            if (!loop.ok()) {
+            if (!losetup.isSuccess()) {
                 throw new HypervisorException(
-                        "Cannot create a loop device: " + loop.complaint(), true);
+                        "Cannot create a loop device: " + losetup.errorMessage(), true);
             }
-            devices.add(Path.of(loop.output().strip()));
+            devices.add(Path.of(losetup.output().strip()));
         }
         replica.libvirt()
                 .create(
-                        new StartDefinition(spec, directory).onXen(replica.taps(), devices),
+                        new StartDefinition(spec, directory).forXen(replica.taps(), devices),
                         directory);
         var id = VIRSH.query("domid", uuid());
         Files.writeString(idFile(), id);
-        new Leash(replica.files().leashSocket(ReplicaFiles.Role.STORAGE))
-                .guardDomain(Integer.parseInt(id));
+        new Watchdog(replica.files().watchdogSocket(ReplicaFiles.Role.STORAGE))
+                .guardXenDomain(Integer.parseInt(id));
     }
 
     public void resume() {
-        VIRSH.change("resume", uuid());
+        VIRSH.execute("resume", uuid());
     }
 
     /**
@@ -72,39 +72,39 @@ public record XenGuest(Replica replica) {
     void shutDown() {
         try {
             var key = "/local/domain/" + Files.readString(idFile()) + "/control/shutdown";
-            var result = Tool.run(LIMIT, List.of("xenstore-write", key, "poweroff"));
-            if (!result.ok()) {
-                throw new IOException(result.complaint());
+            var result = Tool.run(COMMAND_TIMEOUT, List.of("xenstore-write", key, "poweroff"));
+            if (!result.isSuccess()) {
+                throw new IOException(result.errorMessage());
             }
         } catch (IOException e) {
             log.warn(
-                    "{}: could not send the shutdown request: {}", replica.right(), e.getMessage());
+                    "{}: could not send the shutdown request: {}", replica.runRight(), e.getMessage());
         }
     }
 
     /** Ends the instance when its domain ends. Returns then, or when this process lets go of it. */
-    void watch(Runnable poweredOff) {
+    void watch(Runnable onPoweredOff) {
         int id;
         try {
             id = Integer.parseInt(Files.readString(idFile()));
         } catch (IOException e) {
-            replica.killBecause("its domain ID is unreadable: " + e);
+            replica.killWithReason("its domain ID is unreadable: " + e);
             return;
         }
-        while (!replica.isReleased() && replica.isMainAlive()) {
-            var begun = TimeMark.now();
+        while (!replica.isDetached() && replica.isMainProcessAlive()) {
+            var startNanos = TimeMark.now();
             var state = XenHost.state(id);
-            if (state != XenHost.State.RUNNING && replica.isMainAlive()) {
-                if (state == XenHost.State.POWERED_OFF) {
-                    poweredOff.run();
+            if (state != XenHost.GuestState.RUNNING && replica.isMainProcessAlive()) {
+                if (state == XenHost.GuestState.POWERED_OFF) {
+                    onPoweredOff.run();
                 }
-                replica.killBecause(state.name().toLowerCase(Locale.ROOT));
+                replica.killWithReason(state.name().toLowerCase(Locale.ROOT));
             }
-            if (!Waiting.millis(
+            if (!Await.sleepMillis(
                     Math.clamp(
-                            begun.elapsed().multipliedBy(IDLE_FACTOR).toMillis(),
+                            startNanos.elapsed().multipliedBy(SLEEP_TO_POLL_RATIO).toMillis(),
                             POLL_MILLIS,
-                            LIMIT.toMillis()))) {
+                            COMMAND_TIMEOUT.toMillis()))) {
                 return;
             }
         }
@@ -112,20 +112,20 @@ public record XenGuest(Replica replica) {
 
     static void remove(VmSpec spec, StartDirectory directory) throws IOException {
         var adopted = spec.adopted().orElseThrow();
-        if (VIRSH.status(adopted.domain()).contains(directory.ticket())) {
-            VIRSH.destroyOwn(adopted.domain(), adopted.uuid());
+        if (VIRSH.statusXml(adopted.domain()).contains(directory.ticket())) {
+            VIRSH.destroyIfStartedByBelay(adopted.domain(), adopted.uuid());
         }
         try (var loops = Files.newDirectoryStream(Path.of("/sys/block"), "loop*")) {
             for (var loop : loops) {
                 var file = loop.resolve("loop/backing_file");
                 if (Files.exists(file)
                         && Files.readString(file).startsWith(directory.path() + "/")) {
-                    Tool.run(LIMIT, List.of("losetup", "--detach", "/dev/" + loop.getFileName()));
+                    Tool.run(COMMAND_TIMEOUT, List.of("losetup", "--detach", "/dev/" + loop.getFileName()));
                 }
             }
         }
         for (int k = 0; k < spec.disks().size(); k++) {
-            Tool.run(LIMIT, List.of("umount", "--lazy", directory.disk(k).toString()));
+            Tool.run(COMMAND_TIMEOUT, List.of("umount", "--lazy", directory.disk(k).toString()));
         }
     }
 

@@ -15,36 +15,36 @@ import java.util.stream.Collectors;
  * What the list of network devices says about one bridge.
  *
  * @param links all of this server
- * @param uplinks of bridges, as configured
- * @param cluster the device with this server's address on the cluster network; empty: not found
- * @param allowed guests may be led around
- * @param gateways whether they answer, by bridge, as far as that can be told
+ * @param configuredUplinks of bridges, as configured
+ * @param clusterLink the device with this server's address on the cluster network; empty: not found
+ * @param failoverAllowed guests may be led around
+ * @param gatewayReachability whether they answer, by bridge, as far as that can be told
  */
 public record BridgeView(
         List<Link> links,
         TapNames names,
-        Map<String, String> uplinks,
-        Optional<Link> cluster,
-        boolean allowed,
-        Map<String, Boolean> gateways) {
+        Map<String, String> configuredUplinks,
+        Optional<Link> clusterLink,
+        boolean failoverAllowed,
+        Map<String, Boolean> gatewayReachability) {
     /** What leads into a guest or a container, and not out. */
-    private static final Set<String> INNER = Set.of("tun", "veth");
+    private static final Set<String> GUEST_DEVICE_KINDS = Set.of("tun", "veth");
 
     /** What encrypts between the nodes goes over the cluster network, and has the same address. */
-    private static final String TUNNEL = "belay0";
+    private static final String ENCRYPTION_DEVICE = "belay0";
 
     /** Names with other signs are not put into commands. */
-    private static final Pattern PLAIN = Pattern.compile("[A-Za-z0-9_.:@+-]+");
+    private static final Pattern SAFE_NAME = Pattern.compile("[A-Za-z0-9_.:@+-]+");
 
     /**
      * The device that leads to the cluster network.
      *
-     * @param owners the indexes of those with this server's address on it
+     * @param addressOwnerIndexes the indexes of those with this server's address on it
      */
-    static Optional<Link> cluster(List<Link> links, List<Integer> owners) {
+    static Optional<Link> findClusterLink(List<Link> links, List<Integer> addressOwnerIndexes) {
         return links.stream()
-                .filter(link -> owners.contains(link.index()))
-                .filter(link -> !link.name().equals(TUNNEL))
+                .filter(link -> addressOwnerIndexes.contains(link.index()))
+                .filter(link -> !link.name().equals(ENCRYPTION_DEVICE))
                 .findFirst();
     }
 
@@ -67,80 +67,80 @@ public record BridgeView(
     }
 
     private List<Link> ports(Link bridge) {
-        return links.stream().filter(port -> port.master() == bridge.index()).toList();
+        return links.stream().filter(port -> port.masterIndex() == bridge.index()).toList();
     }
 
     public Uplink uplink(String name) {
-        boolean used = !taps(name).isEmpty() || isLedAround(name);
+        boolean inUse = !taps(name).isEmpty() || isFailedOver(name);
         var bridge = link(name).filter(Link::isBridge);
         if (bridge.isEmpty()) {
             return new Uplink(
                     name,
                     Health.UNKNOWN,
                     "there is no bridge " + name,
-                    used,
+                    inUse,
                     false,
                     Optional.of("there is no bridge " + name));
         }
-        return uplink(bridge.get(), used);
+        return uplink(bridge.get(), inUse);
     }
 
     /** Which one leads to the clients, if that is certain. */
-    Optional<Link> port(Link bridge) {
-        var candidates = candidates(bridge);
+    Optional<Link> uplinkPort(Link bridge) {
+        var candidates = uplinkCandidates(bridge);
         return candidates.size() == 1 ? Optional.of(candidates.getFirst()) : Optional.empty();
     }
 
-    private Uplink uplink(Link bridge, boolean used) {
+    private Uplink uplink(Link bridge, boolean inUse) {
         var name = bridge.name();
-        var port = port(bridge);
-        var silent = Boolean.FALSE.equals(gateways.get(name));
+        var port = uplinkPort(bridge);
+        var gatewayUnreachable = Boolean.FALSE.equals(gatewayReachability.get(name));
         var health =
                 port.isEmpty()
                         ? Health.UNKNOWN
-                        : !port.get().carrier() || (silent && isLedAround(name))
+                        : !port.get().hasCarrier() || (gatewayUnreachable && isFailedOver(name))
                                 ? Health.FAILED
-                                : silent ? Health.DEGRADED : Health.HEALTHY;
-        var why =
+                                : gatewayUnreachable ? Health.DEGRADED : Health.HEALTHY;
+        var reason =
                 port.isEmpty()
-                        ? unclear(bridge)
-                        : !port.get().carrier()
+                        ? unknownUplinkMessage(bridge)
+                        : !port.get().hasCarrier()
                                 ? port.get().name() + " has no carrier"
-                                : silent
+                                : gatewayUnreachable
                                         ? "the gateway is not responding on " + port.get().name()
                                         : "";
         return new Uplink(
-                name, health, why, used, Boolean.TRUE.equals(gateways.get(name)), obstacle(bridge));
+                name, health, reason, inUse, Boolean.TRUE.equals(gatewayReachability.get(name)), failoverBlocker(bridge));
     }
 
     /** Another server took the guests, so it hears the gateway that is silent here. */
-    private boolean isLedAround(String bridge) {
-        return !taps(names.detour(bridge)).isEmpty();
+    private boolean isFailedOver(String bridge) {
+        return !taps(names.failoverBridge(bridge)).isEmpty();
     }
 
-    private String unclear(Link bridge) {
+    private String unknownUplinkMessage(Link bridge) {
         var candidates =
-                candidates(bridge).stream().map(Link::name).collect(Collectors.joining(" or "));
+                uplinkCandidates(bridge).stream().map(Link::name).collect(Collectors.joining(" or "));
         return "cannot determine which port of %s is the uplink%s; set it in belay.uplinks"
                 .formatted(bridge.name(), candidates.isEmpty() ? "" : ": " + candidates);
     }
 
     /** Its ports that may lead to the clients. */
-    public List<Link> candidates(Link bridge) {
-        var configured = uplinks.get(bridge.name());
+    public List<Link> uplinkCandidates(Link bridge) {
+        var configuredUplink = configuredUplinks.get(bridge.name());
         var ports = ports(bridge).stream().filter(port -> !port.name().startsWith(names.prefix()));
-        return configured == null
-                ? ports.filter(port -> !INNER.contains(port.kind())).toList()
-                : ports.filter(port -> port.name().equals(configured)).toList();
+        return configuredUplink == null
+                ? ports.filter(port -> !GUEST_DEVICE_KINDS.contains(port.kind())).toList()
+                : ports.filter(port -> port.name().equals(configuredUplink)).toList();
     }
 
     /** Why no guest is led around here. Those of a bridge that does it all by itself may be. */
-    private Optional<String> obstacle(Link bridge) {
+    private Optional<String> failoverBlocker(Link bridge) {
         var name = bridge.name();
-        if (!allowed) {
+        if (!failoverAllowed) {
             return Optional.of("belay.detour.allowed is off");
         }
-        if (!PLAIN.matcher(name).matches()) {
+        if (!SAFE_NAME.matcher(name).matches()) {
             return Optional.of(
                     "the bridge name %s contains unsupported characters".formatted(name));
         }
@@ -151,24 +151,24 @@ public record BridgeView(
         if (bridge.vlanAware()) {
             return Optional.of("%s has VLAN filtering enabled".formatted(name));
         }
-        if (cluster.isEmpty()) {
+        if (clusterLink.isEmpty()) {
             return Optional.of("the cluster network interface is unknown");
         }
-        return isOver(cluster.get(), bridge)
+        return sendsThrough(clusterLink.get(), bridge)
                 ? Optional.of("the cluster network also uses %s".formatted(name))
                 : Optional.empty();
     }
 
     /** Whether what the device sends leaves by that bridge, or by one of its ports. */
-    private boolean isOver(Link device, Link bridge) {
-        var at = Optional.of(device);
+    private boolean sendsThrough(Link device, Link bridge) {
+        var current = Optional.of(device);
         // Devices do not stand on each other without end; a list that is being changed might.
-        for (int steps = 0; at.isPresent() && steps < links.size(); steps++) {
-            var link = at.get();
-            if (link.index() == bridge.index() || link.master() == bridge.index()) {
+        for (int steps = 0; current.isPresent() && steps < links.size(); steps++) {
+            var link = current.get();
+            if (link.index() == bridge.index() || link.masterIndex() == bridge.index()) {
                 return true;
             }
-            at = links.stream().filter(below -> below.index() == link.below()).findFirst();
+            current = links.stream().filter(parent -> parent.index() == link.parentIndex()).findFirst();
         }
         return false;
     }

@@ -1,12 +1,12 @@
 package dev.belay.qemu.uplink;
 
-import dev.belay.decision.server.Detour;
+import dev.belay.decision.server.UplinkFailover;
 import dev.belay.decision.server.Uplink;
 import dev.belay.model.ServerName;
 import dev.belay.qemu.network.Link;
-import dev.belay.qemu.network.LinkChanges;
+import dev.belay.qemu.network.LinkEditor;
 import dev.belay.qemu.network.LinkTable;
-import dev.belay.qemu.network.LinkWatch;
+import dev.belay.qemu.network.LinkMonitor;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.network.Taps;
 import dev.belay.replica.HypervisorException;
@@ -50,19 +50,19 @@ import org.slf4j.LoggerFactory;
  */
 public final class KernelUplinks implements Uplinks, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(KernelUplinks.class);
-    private static final Duration LIMIT = Duration.ofSeconds(5);
-    private static final String ALIAS = "belay-detour %s %s %s %d";
-    private static final Pattern WRITTEN =
+    private static final Duration NETLINK_TIMEOUT = Duration.ofSeconds(5);
+    private static final String ALIAS_FORMAT = "belay-detour %s %s %s %d";
+    private static final Pattern ALIAS_PATTERN =
             Pattern.compile(
                     "belay-detour (\\S+) ([a-z][a-z0-9-]{0,39}) ([a-z][a-z0-9-]{0,39}) ([0-9]{1,8})");
-    private static final Path FIREWALLED = Path.of("/proc/sys/net/bridge/bridge-nf-call-iptables");
+    private static final Path BRIDGE_NETFILTER_SYSCTL = Path.of("/proc/sys/net/bridge/bridge-nf-call-iptables");
 
     /**
      * @param uplinks which port leads to the clients, by bridge; others are found
      * @param gateways of bridges; others are found
      * @param address on the cluster network
      * @param port UDP, of all tunnels
-     * @param allowed guests may be led around
+     * @param failoverAllowed guests may be led around
      */
     public record Settings(
             TapNames names,
@@ -71,63 +71,63 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
             Map<String, String> gateways,
             Function<ServerName, String> address,
             int port,
-            boolean allowed) {}
+            boolean failoverAllowed) {}
 
     private final Settings settings;
-    private final Runnable announce;
-    private final ExecutorService turns;
-    private final LinkWatch watch;
-    private final GatewayWatch gateways;
+    private final Runnable announceGuests;
+    private final ExecutorService executor;
+    private final LinkMonitor linkMonitor;
+    private final GatewayMonitor gatewayMonitor;
     private volatile BridgeView view;
-    private volatile boolean warned;
+    private volatile boolean firewallChecked;
     private volatile Runnable listener = () -> {};
 
     /**
-     * @param announce has all guests here tell the switches where they are
-     * @param threads of this server's network namespace; platform threads, as the kernel may keep
+     * @param announceGuests has all guests here tell the switches where they are
+     * @param threadFactory of this server's network namespace; platform threads, as the kernel may keep
      *     them waiting
      */
-    public KernelUplinks(Settings settings, Runnable announce, ThreadFactory threads) {
+    public KernelUplinks(Settings settings, Runnable announceGuests, ThreadFactory threadFactory) {
         this.settings = settings;
-        this.announce = announce;
-        this.turns = Executors.newSingleThreadExecutor(threads);
-        this.gateways = new GatewayWatch(settings.gateways(), () -> view, this::gatewaysChanged);
-        this.view = view(List.of());
-        gateways.start(threads);
-        this.watch =
-                new LinkWatch(
-                        threads,
+        this.announceGuests = announceGuests;
+        this.executor = Executors.newSingleThreadExecutor(threadFactory);
+        this.gatewayMonitor = new GatewayMonitor(settings.gateways(), () -> view, this::onGatewaysChanged);
+        this.view = buildView(List.of());
+        gatewayMonitor.start(threadFactory);
+        this.linkMonitor =
+                new LinkMonitor(
+                        threadFactory,
                         links -> {
-                            view = view(links);
+                            view = buildView(links);
                             listener.run();
                         });
     }
 
-    private void gatewaysChanged() {
-        view = view(view.links());
+    private void onGatewaysChanged() {
+        view = buildView(view.links());
         listener.run();
     }
 
     /** Only threads of the namespace find the cluster's address. */
-    private BridgeView view(List<Link> links) {
+    private BridgeView buildView(List<Link> links) {
         return new BridgeView(
                 links,
                 settings.names(),
                 settings.uplinks(),
                 links.isEmpty() ? Optional.empty() : clusterDevice(links),
-                settings.allowed(),
-                gateways.answers());
+                settings.failoverAllowed(),
+                gatewayMonitor.reachability());
     }
 
     private Optional<Link> clusterDevice(List<Link> links) {
         try {
-            var own = InetAddress.getByName(address(settings.self()));
-            var owners =
+            var localAddress = InetAddress.getByName(address(settings.self()));
+            var ownerIndexes =
                     NetworkInterface.networkInterfaces()
-                            .filter(device -> device.inetAddresses().anyMatch(own::equals))
+                            .filter(device -> device.inetAddresses().anyMatch(localAddress::equals))
                             .map(NetworkInterface::getIndex)
                             .toList();
-            return BridgeView.cluster(links, owners);
+            return BridgeView.findClusterLink(links, ownerIndexes);
         } catch (IOException e) {
             log.debug("Could not find the cluster network interface", e);
             return Optional.empty();
@@ -144,230 +144,230 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     }
 
     @Override
-    public Uplink look(String bridge) {
+    public Uplink inspect(String bridge) {
         return view.uplink(bridge);
     }
 
     @Override
-    public void onNews(Runnable newListener) {
+    public void setChangeListener(Runnable newListener) {
         listener = newListener;
     }
 
-    private interface Work<T> {
-        T run(BridgeView now, LinkChanges kernel) throws IOException;
+    private interface LinkTask<T> {
+        T run(BridgeView snapshot, LinkEditor editor) throws IOException;
     }
 
-    private interface Step {
-        void take(BridgeView now, LinkChanges kernel) throws IOException;
+    private interface LinkChange {
+        void apply(BridgeView snapshot, LinkEditor editor) throws IOException;
     }
 
     /** In turn, with what the kernel has by then: news of it may be on their way. */
-    private <T> CompletionStage<T> inTurn(Work<T> work) {
+    private <T> CompletionStage<T> submit(LinkTask<T> task) {
         return CompletableFuture.supplyAsync(
                 () -> {
-                    try (var kernel = LinkChanges.open(LIMIT)) {
-                        return work.run(now(), kernel);
+                    try (var editor = LinkEditor.open(NETLINK_TIMEOUT)) {
+                        return task.run(readSnapshot(), editor);
                     } catch (IOException e) {
                         throw new HypervisorException(
                                 "Could not reroute VM traffic: " + e.getMessage(), true);
                     }
                 },
-                turns);
+                executor);
     }
 
-    private BridgeView now() throws IOException {
-        return view(LinkTable.read(LIMIT));
+    private BridgeView readSnapshot() throws IOException {
+        return buildView(LinkTable.read(NETLINK_TIMEOUT));
     }
 
-    private CompletionStage<Void> change(Step step) {
-        return inTurn(
-                        (now, kernel) -> {
-                            step.take(now, kernel);
-                            return kernel.made();
+    private CompletionStage<Void> submitChange(LinkChange change) {
+        return submit(
+                        (snapshot, editor) -> {
+                            change.apply(snapshot, editor);
+                            return editor.changeCount();
                         })
                 .thenAccept(_ -> {});
     }
 
     /** Guests that have moved tell the switches, which else send them nothing for minutes. */
-    private CompletionStage<Void> move(Step step) {
-        return inTurn(
-                        (now, kernel) -> {
-                            step.take(now, kernel);
-                            if (kernel.made() > 0) {
-                                announce.run();
+    private CompletionStage<Void> submitAndAnnounce(LinkChange change) {
+        return submit(
+                        (snapshot, editor) -> {
+                            change.apply(snapshot, editor);
+                            if (editor.changeCount() > 0) {
+                                announceGuests.run();
                             }
-                            return kernel.made();
+                            return editor.changeCount();
                         })
                 .thenAccept(_ -> {});
     }
 
     @Override
-    public CompletionStage<List<Detour>> left() {
-        return inTurn((now, kernel) -> {
-            var left = new ArrayList<Detour>();
-            for (var link : now.links()) {
+    public CompletionStage<List<UplinkFailover>> existingFailovers() {
+        return submit((snapshot, editor) -> {
+            var failovers = new ArrayList<UplinkFailover>();
+            for (var link : snapshot.links()) {
                 if (link.kind().equals("vxlan")
                         && link.name().startsWith(settings.names().prefix())) {
-                    var detour = detour(link);
-                    if (detour.isPresent()) {
-                        left.add(detour.get());
+                    var failover = parseFailover(link);
+                    if (failover.isPresent()) {
+                        failovers.add(failover.get());
                     } else {
-                        kernel.delete(link);
+                        editor.delete(link);
                     }
                 }
             }
-            return List.copyOf(left);
+            return List.copyOf(failovers);
         });
     }
 
-    private static Optional<Detour> detour(Link end) {
-        var words = WRITTEN.matcher(end.alias());
-        return words.matches()
+    private static Optional<UplinkFailover> parseFailover(Link tunnel) {
+        var matcher = ALIAS_PATTERN.matcher(tunnel.alias());
+        return matcher.matches()
                 ? Optional.of(
-                        new Detour(
-                                words.group(1),
-                                new ServerName(words.group(2)),
-                                new ServerName(words.group(3)),
-                                Integer.parseInt(words.group(4))))
+                        new UplinkFailover(
+                                matcher.group(1),
+                                new ServerName(matcher.group(2)),
+                                new ServerName(matcher.group(3)),
+                                Integer.parseInt(matcher.group(4))))
                 : Optional.empty();
     }
 
-    private static String alias(Detour detour) {
-        return ALIAS.formatted(detour.bridge(), detour.from(), detour.through(), detour.number());
+    private static String alias(UplinkFailover failover) {
+        return ALIAS_FORMAT.formatted(failover.bridge(), failover.from(), failover.through(), failover.tunnelId());
     }
 
     @Override
-    public CompletionStage<Void> prepare(Detour detour) {
-        return change((now, kernel) -> way(now, kernel, detour));
+    public CompletionStage<Void> prepare(UplinkFailover failover) {
+        return submitChange((snapshot, editor) -> ensureFailoverBridge(snapshot, editor, failover));
     }
 
     @Override
-    public CompletionStage<Void> lead(Detour detour) {
-        return move((now, kernel) -> {
-            int around = way(now, kernel, detour);
-            for (var tap : now.taps(detour.bridge())) {
-                kernel.join(tap.name(), around);
+    public CompletionStage<Void> rerouteGuests(UplinkFailover failover) {
+        return submitAndAnnounce((snapshot, editor) -> {
+            int bridgeIndex = ensureFailoverBridge(snapshot, editor, failover);
+            for (var tap : snapshot.taps(failover.bridge())) {
+                editor.attach(tap.name(), bridgeIndex);
             }
         });
     }
 
     /** Makes what is missing of the guests' bridge and its tunnel, and returns its index. */
-    private int way(BridgeView now, LinkChanges kernel, Detour detour) throws IOException {
-        var bridge = required(now, detour.bridge());
-        var around = settings.names().detour(detour.bridge());
-        if (now.link(around).isEmpty()) {
-            kernel.makeBridge(around, Taps.address(around), bridge.mtu());
-            kernel.switchOn(around);
+    private int ensureFailoverBridge(BridgeView snapshot, LinkEditor editor, UplinkFailover failover) throws IOException {
+        var bridge = requireEligibleBridge(snapshot, failover.bridge());
+        var failoverBridge = settings.names().failoverBridge(failover.bridge());
+        if (snapshot.link(failoverBridge).isEmpty()) {
+            editor.createBridge(failoverBridge, Taps.macAddress(failoverBridge), bridge.mtu());
+            editor.bringUp(failoverBridge);
         }
-        int index = now.link(around).or(() -> made(around)).map(Link::index).orElseThrow();
-        var tunnel = settings.names().tunnel(detour.bridge());
-        var old = now.link(tunnel);
-        if (old.filter(end -> isFor(end, detour)).isEmpty()) {
-            makeEnd(kernel, old, tunnel, index, bridge.mtu(), detour, detour.through());
+        int index = snapshot.link(failoverBridge).or(() -> findCreatedLink(failoverBridge)).map(Link::index).orElseThrow();
+        var tunnel = settings.names().borrowerTunnel(failover.bridge());
+        var existingTunnel = snapshot.link(tunnel);
+        if (existingTunnel.filter(link -> belongsTo(link, failover)).isEmpty()) {
+            createTunnel(editor, existingTunnel, tunnel, index, bridge.mtu(), failover, failover.through());
         }
         return index;
     }
 
-    private Optional<Link> made(String name) {
+    private Optional<Link> findCreatedLink(String name) {
         try {
-            return now().link(name);
+            return readSnapshot().link(name);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
     @Override
-    public CompletionStage<Void> leadBack(String bridge) {
-        return move((now, kernel) -> {
-            var around = settings.names().detour(bridge);
-            var own = now.link(bridge);
-            if (own.isPresent()) {
-                for (var tap : now.taps(around)) {
-                    kernel.join(tap.name(), own.get().index());
+    public CompletionStage<Void> restoreGuestRoute(String bridge) {
+        return submitAndAnnounce((snapshot, editor) -> {
+            var failoverBridge = settings.names().failoverBridge(bridge);
+            var originalBridge = snapshot.link(bridge);
+            if (originalBridge.isPresent()) {
+                for (var tap : snapshot.taps(failoverBridge)) {
+                    editor.attach(tap.name(), originalBridge.get().index());
                 }
             }
-            for (var device : List.of(settings.names().tunnel(bridge), around)) {
-                var link = now.link(device);
+            for (var device : List.of(settings.names().borrowerTunnel(bridge), failoverBridge)) {
+                var link = snapshot.link(device);
                 if (link.isPresent()) {
-                    kernel.delete(link.get());
+                    editor.delete(link.get());
                 }
             }
         });
     }
 
     @Override
-    public CompletionStage<Void> lend(Detour detour) {
-        return change((now, kernel) -> {
-            var bridge = required(now, detour.bridge());
-            var end = settings.names().lent(detour.bridge(), detour.from());
-            var old = now.link(end);
-            if (old.filter(link -> isFor(link, detour) && link.master() == bridge.index())
+    public CompletionStage<Void> lend(UplinkFailover failover) {
+        return submitChange((snapshot, editor) -> {
+            var bridge = requireEligibleBridge(snapshot, failover.bridge());
+            var tunnelName = settings.names().lenderTunnel(failover.bridge(), failover.from());
+            var existingTunnel = snapshot.link(tunnelName);
+            if (existingTunnel.filter(link -> belongsTo(link, failover) && link.masterIndex() == bridge.index())
                     .isEmpty()) {
-                makeEnd(kernel, old, end, bridge.index(), bridge.mtu(), detour, detour.from());
+                createTunnel(editor, existingTunnel, tunnelName, bridge.index(), bridge.mtu(), failover, failover.from());
             }
         });
     }
 
     @Override
-    public CompletionStage<Void> endLoan(Detour detour) {
-        return change((now, kernel) -> {
-            var end = now.link(settings.names().lent(detour.bridge(), detour.from()));
-            if (end.filter(link -> isFor(link, detour)).isPresent()) {
-                kernel.delete(end.get());
+    public CompletionStage<Void> endLoan(UplinkFailover failover) {
+        return submitChange((snapshot, editor) -> {
+            var tunnel = snapshot.link(settings.names().lenderTunnel(failover.bridge(), failover.from()));
+            if (tunnel.filter(link -> belongsTo(link, failover)).isPresent()) {
+                editor.delete(tunnel.get());
             }
         });
     }
 
-    private static Link required(BridgeView now, String bridge) {
-        return now.link(bridge)
+    private static Link requireEligibleBridge(BridgeView snapshot, String bridge) {
+        return snapshot.link(bridge)
                 .filter(Link::isBridge)
-                .filter(_ -> now.uplink(bridge).obstacle().isEmpty())
+                .filter(_ -> snapshot.uplink(bridge).failoverBlocker().isEmpty())
                 .orElseThrow(() ->
                         new HypervisorException(
                                 "Uplink failover is not possible: "
-                                        + now.uplink(bridge).obstacle().orElse("no bridge"),
+                                        + snapshot.uplink(bridge).failoverBlocker().orElse("no bridge"),
                                 true));
     }
 
     /** What says for whom it is comes last: without it the end is not whole. */
-    private void makeEnd(
-            LinkChanges kernel,
-            Optional<Link> old,
+    private void createTunnel(
+            LinkEditor editor,
+            Optional<Link> existingTunnel,
             String name,
-            int bridge,
+            int bridgeIndex,
             int mtu,
-            Detour detour,
-            ServerName to)
+            UplinkFailover failover,
+            ServerName peer)
             throws IOException {
-        warnOfFirewall();
-        if (old.isPresent()) {
-            kernel.delete(old.get());
+        warnAboutFirewallOnce();
+        if (existingTunnel.isPresent()) {
+            editor.delete(existingTunnel.get());
         }
-        kernel.makeTunnel(
+        editor.createTunnel(
                 name,
-                Taps.address(name),
+                Taps.macAddress(name),
                 mtu,
-                detour.number(),
+                failover.tunnelId(),
                 InetAddress.getByName(address(settings.self())),
-                InetAddress.getByName(address(to)),
+                InetAddress.getByName(address(peer)),
                 settings.port());
-        kernel.join(name, bridge);
-        kernel.handOnMulticast(name);
-        kernel.describe(name, alias(detour));
+        editor.attach(name, bridgeIndex);
+        editor.forwardAllMulticast(name);
+        editor.setAlias(name, alias(failover));
     }
 
-    private static boolean isFor(Link end, Detour detour) {
-        return end.alias().equals(alias(detour));
+    private static boolean belongsTo(Link tunnel, UplinkFailover failover) {
+        return tunnel.alias().equals(alias(failover));
     }
 
     /** Once is enough. */
-    private void warnOfFirewall() {
-        if (warned) {
+    private void warnAboutFirewallOnce() {
+        if (firewallChecked) {
             return;
         }
-        warned = true;
+        firewallChecked = true;
         try {
-            if (Files.exists(FIREWALLED) && Files.readString(FIREWALLED).strip().equals("1")) {
+            if (Files.exists(BRIDGE_NETFILTER_SYSCTL) && Files.readString(BRIDGE_NETFILTER_SYSCTL).strip().equals("1")) {
                 log.warn(
                         "iptables filters bridged traffic on this server (bridge-nf-call-iptables, as used by Docker). Make sure the FORWARD rules allow VM traffic on all bridges");
             }
@@ -379,8 +379,8 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     /** Leaves all as it is: the next process of the node goes on with it. */
     @Override
     public void close() {
-        watch.close();
-        gateways.close();
-        turns.shutdown();
+        linkMonitor.close();
+        gatewayMonitor.close();
+        executor.shutdown();
     }
 }

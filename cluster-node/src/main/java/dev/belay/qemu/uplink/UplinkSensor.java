@@ -8,7 +8,7 @@ import java.util.List;
 
 /** Tells whether each bridge's uplink is well. */
 public record UplinkSensor(Uplinks uplinks) implements Sensor {
-    private static final Duration PAUSE = Duration.ofMillis(200);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(200);
 
     @Override
     public String name() {
@@ -16,21 +16,21 @@ public record UplinkSensor(Uplinks uplinks) implements Sensor {
     }
 
     @Override
-    public Duration pause() {
-        return PAUSE;
+    public Duration pollInterval() {
+        return POLL_INTERVAL;
     }
 
     @Override
-    public List<Component> look() {
+    public List<Component> poll() {
         return uplinks.bridges().stream()
                 .sorted()
-                .map(uplinks::look)
+                .map(uplinks::inspect)
                 .map(uplink ->
                         new Component(
                                 Component.Kind.UPLINK,
                                 uplink.bridge(),
                                 uplink.health(),
-                                uplink.why()))
+                                uplink.reason()))
                 .toList();
     }
 }

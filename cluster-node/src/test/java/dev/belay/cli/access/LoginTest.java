@@ -34,20 +34,20 @@ import picocli.CommandLine.Command;
 /** An admin lets somebody in, who then works from a machine of their own. */
 @Timeout(300)
 class LoginTest {
-    private static final Pattern WORD = Pattern.compile("belay login \\S+ ([a-z0-9-]+)");
+    private static final Pattern INVITATION_CODE = Pattern.compile("belay login \\S+ ([a-z0-9-]+)");
 
     private final TestNode node = new TestNode();
-    private final StringWriter said = new StringWriter();
-    private final Map<String, String> variables = new HashMap<>();
+    private final StringWriter output = new StringWriter();
+    private final Map<String, String> environment = new HashMap<>();
 
     @TempDir private Path home;
 
     @Command(name = "belay", mixinStandardHelpOptions = true, scope = CommandLine.ScopeType.INHERIT)
-    private static final class Root {}
+    private static final class RootCommand {}
 
     @BeforeEach
-    void beAtHome() {
-        variables.put("HOME", home.toString());
+    void setHomeDirectory() {
+        environment.put("HOME", home.toString());
     }
 
     @AfterEach
@@ -56,57 +56,57 @@ class LoginTest {
     }
 
     /** A connection has 5 s, and this machine may stand still for longer: then nothing was sent. */
-    private int belay(String typed, String... words) {
-        int status = once(typed, words);
-        while (said.toString().contains("connection timed out")) {
-            status = once(typed, words);
+    private int runCli(String stdin, String... args) {
+        int exitCode = runOnce(stdin, args);
+        while (output.toString().contains("connection timed out")) {
+            exitCode = runOnce(stdin, args);
         }
-        return status;
+        return exitCode;
     }
 
-    private int once(String typed, String... words) {
-        said.getBuffer().setLength(0);
-        var line = new CommandLine(new Root());
-        CliCommands.all(name -> Optional.ofNullable(variables.get(name)))
-                .forEach(line::addSubcommand);
-        line.setOut(new PrintWriter(said, true)).setErr(new PrintWriter(said, true));
-        var before = System.in;
-        System.setIn(new ByteArrayInputStream(typed.getBytes(StandardCharsets.UTF_8)));
+    private int runOnce(String stdin, String... args) {
+        output.getBuffer().setLength(0);
+        var commandLine = new CommandLine(new RootCommand());
+        CliCommands.all(name -> Optional.ofNullable(environment.get(name)))
+                .forEach(commandLine::addSubcommand);
+        commandLine.setOut(new PrintWriter(output, true)).setErr(new PrintWriter(output, true));
+        var originalStdin = System.in;
+        System.setIn(new ByteArrayInputStream(stdin.getBytes(StandardCharsets.UTF_8)));
         try {
-            return line.execute(words);
+            return commandLine.execute(args);
         } finally {
-            System.setIn(before);
+            System.setIn(originalStdin);
         }
     }
 
-    private String invite(String name, String... rights) {
-        var words = new java.util.ArrayList<>(java.util.List.of("user", "add", name));
-        words.addAll(java.util.List.of(rights));
-        words.addAll(java.util.List.of("--api", node.uri().toString()));
-        assertThat(belay("", words.toArray(String[]::new))).as(said.toString()).isZero();
-        var word = WORD.matcher(said.toString());
-        assertThat(word.find()).as(said.toString()).isTrue();
-        return word.group(1);
+    private String invite(String name, String... roleOptions) {
+        var args = new java.util.ArrayList<>(java.util.List.of("user", "add", name));
+        args.addAll(java.util.List.of(roleOptions));
+        args.addAll(java.util.List.of("--api", node.uri().toString()));
+        assertThat(runCli("", args.toArray(String[]::new))).as(output.toString()).isZero();
+        var matcher = INVITATION_CODE.matcher(output.toString());
+        assertThat(matcher.find()).as(output.toString()).isTrue();
+        return matcher.group(1);
     }
 
     @Test
-    void aPersonLogsInAndWorksFromThereOn() throws IOException {
-        var word = invite("ada", "--role", "operator", "--vms", "web*");
+    void invitedUserLogsInAndLaterCommandsUseSession() throws IOException {
+        var invitation = invite("ada", "--role", "operator", "--vms", "web*");
         var address = node.uri().getAuthority();
 
-        assertThat(belay("short\n", "login", address, word)).isEqualTo(1);
-        assertThat(said.toString()).contains("8 characters");
-        assertThat(belay("correct horse\n", "login", address, word)).isZero();
-        assertThat(said.toString()).contains("ada, operator of web*", "30 days");
+        assertThat(runCli("short\n", "login", address, invitation)).isEqualTo(1);
+        assertThat(output.toString()).contains("8 characters");
+        assertThat(runCli("correct horse\n", "login", address, invitation)).isZero();
+        assertThat(output.toString()).contains("ada, operator of web*", "30 days");
 
-        assertThat(belay("", "vm", "start", "shop")).isEqualTo(1);
-        assertThat(said.toString()).contains("access to VM 'shop'");
-        var kept = home.resolve(".config/belay/logins.json");
-        assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(kept)))
+        assertThat(runCli("", "vm", "start", "shop")).isEqualTo(1);
+        assertThat(output.toString()).contains("access to VM 'shop'");
+        var loginsFile = home.resolve(".config/belay/logins.json");
+        assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(loginsFile)))
                 .isEqualTo("rw-------");
-        assertThat(Files.readString(kept)).doesNotContain("correct horse", word);
-        assertThat(belay("another horse\n", "login", address, word)).isEqualTo(1);
-        assertThat(said.toString()).contains("already been used");
+        assertThat(Files.readString(loginsFile)).doesNotContain("correct horse", invitation);
+        assertThat(runCli("another horse\n", "login", address, invitation)).isEqualTo(1);
+        assertThat(output.toString()).contains("already been used");
     }
 
     /** The console sends what a person pastes, as it is. */
@@ -118,24 +118,24 @@ class LoginTest {
                 " belay login 10.0.0.11:7350 %s.6fz1-0aaa-1bbb-2ccc-3ddd-4eee-5fff-6ggg ",
                 "ada can use this invitation once, within 24 hours:  belay login 10.0.0.11:7350 %s.6fz1"
             })
-    void theApiTakesAnInvitationAsItWasPrinted(String pasted) throws Exception {
-        var answer = firstLogin(pasted.formatted(node.invite("ada")));
+    void apiExtractsInvitationCodeFromPastedText(String template) throws Exception {
+        var response = logInWithInvitation(template.formatted(node.invite("ada")));
 
-        assertThat(answer.statusCode()).as(answer.body()).isEqualTo(200);
-        assertThat(answer.body()).contains("\"name\":\"ada\"");
+        assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
+        assertThat(response.body()).contains("\"name\":\"ada\"");
     }
 
     @Test
-    void aBadInvitationIsNotBlamedOnAMissingName() throws Exception {
+    void invalidInvitationIsNotReportedAsMissingName() throws Exception {
         node.invite("ada");
 
-        assertThat(firstLogin(".").statusCode()).isEqualTo(401);
-        assertThat(firstLogin("x".repeat(501)).body())
+        assertThat(logInWithInvitation(".").statusCode()).isEqualTo(401);
+        assertThat(logInWithInvitation("x".repeat(501)).body())
                 .contains("1 to 500 characters")
                 .doesNotContain("missing");
     }
 
-    private HttpResponse<String> firstLogin(String invitation) throws Exception {
+    private HttpResponse<String> logInWithInvitation(String invitation) throws Exception {
         var body =
                 "{\"invitation\": \"%s\", \"password\": \"correct horse\"}".formatted(invitation);
         try (var client = HttpClient.newHttpClient()) {
@@ -149,51 +149,51 @@ class LoginTest {
     }
 
     @Test
-    void aNodeShowsACertificateOfItsOwn() throws IOException {
-        var certificate = SelfSignedCertificate.in(home, "alpha", "10.0.0.11", Instant.now());
-        try (var secure = new TestNode(certificate)) {
-            var address = secure.uri().toString();
-            var word = secure.invite("ada");
+    void selfSignedCertificateRequiresMatchingFingerprint() throws IOException {
+        var certificate = SelfSignedCertificate.loadOrCreate(home, "alpha", "10.0.0.11", Instant.now());
+        try (var httpsNode = new TestNode(certificate)) {
+            var address = httpsNode.uri().toString();
+            var invitation = httpsNode.invite("ada");
 
-            assertThat(belay("correct horse\n", "login", address, word)).isEqualTo(1);
-            assertThat(said.toString()).contains("untrusted certificate", "--fingerprint");
-            assertThat(belay("correct horse\n", "login", address, word + ".other")).isEqualTo(1);
-            assertThat(said.toString()).contains("fingerprint mismatch");
+            assertThat(runCli("correct horse\n", "login", address, invitation)).isEqualTo(1);
+            assertThat(output.toString()).contains("untrusted certificate", "--fingerprint");
+            assertThat(runCli("correct horse\n", "login", address, invitation + ".other")).isEqualTo(1);
+            assertThat(output.toString()).contains("fingerprint mismatch");
 
-            var full = word + "." + certificate.fingerprint();
-            assertThat(belay("correct horse\n", "login", address, full)).isZero();
-            assertThat(belay("", "vm", "list")).as(said.toString()).isZero();
-            assertThat(belay("correct horse\n", "login", address, "--user", "ada"))
-                    .as(said.toString())
+            var pinnedInvitation = invitation + "." + certificate.fingerprint();
+            assertThat(runCli("correct horse\n", "login", address, pinnedInvitation)).isZero();
+            assertThat(runCli("", "vm", "list")).as(output.toString()).isZero();
+            assertThat(runCli("correct horse\n", "login", address, "--user", "ada"))
+                    .as(output.toString())
                     .isZero();
 
-            var kept = home.resolve(".config/belay/logins.json");
+            var loginsFile = home.resolve(".config/belay/logins.json");
             Files.writeString(
-                    kept,
-                    Files.readString(kept).replace(certificate.fingerprint().toString(), "other"));
-            assertThat(belay("correct horse\n", "login", address, "--user", "ada")).isEqualTo(1);
-            assertThat(said.toString()).contains("certificate has changed", "--fingerprint");
+                    loginsFile,
+                    Files.readString(loginsFile).replace(certificate.fingerprint().toString(), "other"));
+            assertThat(runCli("correct horse\n", "login", address, "--user", "ada")).isEqualTo(1);
+            assertThat(output.toString()).contains("certificate has changed", "--fingerprint");
         }
     }
 
     @Test
-    void thePasswordLogsInAgainAndALogoutEndsIt() {
-        var word = invite("ada", "--role", "viewer");
+    void logsInWithPasswordAfterLogout() {
+        var invitation = invite("ada", "--role", "viewer");
         var address = node.uri().getAuthority();
-        belay("correct horse\n", "login", address, word);
+        runCli("correct horse\n", "login", address, invitation);
 
-        assertThat(belay("", "logout")).as(said.toString()).isZero();
-        assertThat(belay("ada\nwrong horse\n", "login", address)).isEqualTo(1);
-        assertThat(said.toString()).contains("Incorrect", "password");
-        assertThat(belay("correct horse\n", "login", address, "--user", "ada")).isZero();
-        assertThat(belay("", "vm", "list")).isZero();
+        assertThat(runCli("", "logout")).as(output.toString()).isZero();
+        assertThat(runCli("ada\nwrong horse\n", "login", address)).isEqualTo(1);
+        assertThat(output.toString()).contains("Incorrect", "password");
+        assertThat(runCli("correct horse\n", "login", address, "--user", "ada")).isZero();
+        assertThat(runCli("", "vm", "list")).isZero();
     }
 
     @Test
-    void aTokenIsShownOnceAndTakenBack() throws IOException {
+    void tokenIsShownOnlyOnceAndCanBeRevoked() throws IOException {
         var api = node.uri().toString();
         assertThat(
-                        belay(
+                        runCli(
                                 "",
                                 "token",
                                 "create",
@@ -205,10 +205,10 @@ class LoginTest {
                                 "--api",
                                 api))
                 .isZero();
-        var token = Files.writeString(home.resolve("token"), said.toString()).toString();
+        var tokenFile = Files.writeString(home.resolve("token"), output.toString()).toString();
 
         assertThat(
-                        belay(
+                        runCli(
                                 "",
                                 "disarm",
                                 "--for",
@@ -218,23 +218,23 @@ class LoginTest {
                                 "--api",
                                 api,
                                 "--token-file",
-                                token))
+                                tokenFile))
                 .isEqualTo(1);
-        assertThat(said.toString()).contains("role operator", "prometheus", "viewer");
-        assertThat(belay("", "token", "list", "--api", api)).isZero();
-        assertThat(said.toString())
+        assertThat(output.toString()).contains("role operator", "prometheus", "viewer");
+        assertThat(runCli("", "token", "list", "--api", api)).isZero();
+        assertThat(output.toString())
                 .contains("prometheus", "VIEWER")
-                .doesNotContain(Files.readString(Path.of(token)).strip());
-        assertThat(belay("", "token", "remove", "prometheus", "--api", api)).isZero();
+                .doesNotContain(Files.readString(Path.of(tokenFile)).strip());
+        assertThat(runCli("", "token", "remove", "prometheus", "--api", api)).isZero();
     }
 
     @Test
-    void secretsAreInNoEvent() {
-        var word = invite("ada", "--role", "viewer");
-        belay("correct horse\n", "login", node.uri().getAuthority(), word);
+    void eventsContainNoSecrets() {
+        var invitation = invite("ada", "--role", "viewer");
+        runCli("correct horse\n", "login", node.uri().getAuthority(), invitation);
 
-        assertThat(belay("", "events", "--json", "--api", node.uri().toString())).isZero();
-        assertThat(said.toString())
+        assertThat(runCli("", "events", "--json", "--api", node.uri().toString())).isZero();
+        assertThat(output.toString())
                 .contains("PasswordSet", "LoggedIn", "(hidden)")
                 .doesNotContain("hash", "$");
     }

@@ -17,49 +17,49 @@ import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.Test;
 
 class ApiClientTest {
-    private static Optional<Duration> timeout(Duration time) {
-        return ApiClient.request(
+    private static Optional<Duration> requestTimeout(Duration timeout) {
+        return ApiClient.buildRequest(
                         URI.create("http://127.0.0.1:7350/api/v1/events/stream"),
                         "GET",
                         Optional.empty(),
-                        time,
+                        timeout,
                         Optional.empty())
                 .timeout();
     }
 
     /** JDK 26 would end the stream when it is over. */
     @Test
-    void whatNeverEndsHasNoTimeOut() {
-        assertThat(timeout(ApiClient.ENDLESS)).isEmpty();
-        assertThat(timeout(Duration.ofSeconds(40))).hasValue(Duration.ofSeconds(40));
+    void streamingRequestHasNoTimeout() {
+        assertThat(requestTimeout(ApiClient.NO_TIMEOUT)).isEmpty();
+        assertThat(requestTimeout(Duration.ofSeconds(40))).hasValue(Duration.ofSeconds(40));
     }
 
     /** The first handshake of a node that has just started keeps a busy server calculating. */
     @Test
-    void onlyOneOfSeveralNodesIsGivenUpSoon() {
-        assertThat(ApiClient.connecting(true, false)).isEqualTo(Duration.ofSeconds(1));
-        assertThat(ApiClient.connecting(false, false)).isEqualTo(Duration.ofSeconds(5));
-        assertThat(ApiClient.connecting(true, true)).isEqualTo(Duration.ofSeconds(5));
+    void usesShortConnectTimeoutOnlyWithFallbackNodeAndPlainHttp() {
+        assertThat(ApiClient.connectTimeoutFor(true, false)).isEqualTo(Duration.ofSeconds(1));
+        assertThat(ApiClient.connectTimeoutFor(false, false)).isEqualTo(Duration.ofSeconds(5));
+        assertThat(ApiClient.connectTimeoutFor(true, true)).isEqualTo(Duration.ofSeconds(5));
     }
 
     /** As somebody does who has just started it. */
     @Test
-    void aNodeThatIsStartingIsWaitedFor() throws Exception {
+    void waitsForNodeThatIsStarting() throws Exception {
         // Nobody listens there yet, and nobody else can take it.
-        var place = new Socket();
-        place.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
-        var free = (InetSocketAddress) place.getLocalSocketAddress();
-        var url = URI.create("http://127.0.0.1:" + free.getPort());
+        var reservation = new Socket();
+        reservation.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+        var address = (InetSocketAddress) reservation.getLocalSocketAddress();
+        var url = URI.create("http://127.0.0.1:" + address.getPort());
         // To others its process is a node that has not opened its endpoint yet.
         var process =
                 new ProcessBuilder("sh", "-c", "read end", "dev.belay.Main", "node", "x").start();
         try (var client = new ApiClient(List.of(url), Optional.empty(), Optional.empty())) {
-            var answer =
+            var response =
                     Executors.newVirtualThreadPerTaskExecutor().submit(() -> client.get("/vms"));
-            assertThatThrownBy(() -> answer.get(1, TimeUnit.SECONDS))
+            assertThatThrownBy(() -> response.get(1, TimeUnit.SECONDS))
                     .isInstanceOf(TimeoutException.class);
-            place.close();
-            var node = HttpServer.create(free, 0);
+            reservation.close();
+            var node = HttpServer.create(address, 0);
             node.createContext(
                     "/",
                     exchange -> {
@@ -69,7 +69,7 @@ class ApiClientTest {
                     });
             node.start();
             try {
-                assertThat(answer.get(60, TimeUnit.SECONDS).status()).isEqualTo(200);
+                assertThat(response.get(60, TimeUnit.SECONDS).status()).isEqualTo(200);
             } finally {
                 node.stop(0);
             }

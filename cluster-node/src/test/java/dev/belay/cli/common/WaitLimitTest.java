@@ -9,7 +9,7 @@ class WaitLimitTest {
     private static final Duration DAY = Duration.ofDays(1);
 
     @Test
-    void theDefaultCountsOnlyTheTimeBetweenCopies() {
+    void defaultTimeoutExcludesDiskCopyTime() {
         var limit = new WaitLimit(null, 120);
 
         assertThat(limit.isExceeded(Duration.ofSeconds(100), false)).isFalse();
@@ -19,7 +19,7 @@ class WaitLimitTest {
     }
 
     @Test
-    void aGivenTimeoutAlsoCountsCopying() {
+    void explicitTimeoutIncludesDiskCopyTime() {
         assertThat(new WaitLimit(5, 120).isExceeded(Duration.ofSeconds(5), true)).isTrue();
     }
 }

@@ -8,7 +8,7 @@ import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
 import dev.belay.http.TestNode;
 import dev.belay.installed.InstalledVersions;
-import dev.belay.installed.NeededVersion;
+import dev.belay.installed.RequiredClusterVersion;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -30,11 +30,11 @@ class UpdateCommandTest {
     private final TestNode node = new TestNode();
     private final StringWriter out = new StringWriter();
     private final StringWriter err = new StringWriter();
-    private int restarts;
+    private int restartCount;
     private Optional<InstalledVersions> versions = Optional.empty();
-    private NeededVersion needed = NeededVersion.NONE;
-    private List<String> newSettings = List.of();
-    private Optional<Path> runsFrom = Optional.empty();
+    private RequiredClusterVersion requiredVersion = RequiredClusterVersion.NONE;
+    private List<String> unsupportedSettings = List.of();
+    private Optional<Path> runningDirectory = Optional.empty();
 
     @AfterEach
     void close() {
@@ -42,36 +42,36 @@ class UpdateCommandTest {
     }
 
     @Test
-    void whileAnotherNodeIsMissingNothingIsChanged() {
-        node.admin.alphaAnswers = false;
+    void refusesUpdateWhileAnotherNodeIsDown() {
+        node.cluster.isAlphaReachable = false;
 
         assertThat(update()).isEqualTo(1);
         assertThat(err.toString())
                 .contains("Nothing was changed", "alpha", "must be up", "server list");
-        assertThat(restarts).isZero();
+        assertThat(restartCount).isZero();
     }
 
     @Test
-    void thereIsNoWayBackToAVersionThatIsNotThere() {
+    void refusesRollbackWithoutPreviousVersion() {
         assertThat(update("--back")).isEqualTo(1);
         assertThat(err.toString()).contains("no previous version");
-        assertThat(restarts).isZero();
+        assertThat(restartCount).isZero();
     }
 
     /** Another node could not note it, so the journal knows nothing of it yet. */
     @Test
-    void thereIsNoWayBackOnceThisNodeHasNotedTheNextVersion(@TempDir Path home) throws IOException {
-        install(home);
-        needed = new NeededVersion(3, "0.3.0");
+    void refusesRollbackAfterNodeAcknowledgedNextVersion(@TempDir Path home) throws IOException {
+        installTwoVersions(home);
+        requiredVersion = new RequiredClusterVersion(3, "0.3.0");
 
         assertThat(update("--back")).isEqualTo(1);
         assertThat(err.toString())
                 .contains("roll back to 0.2.0", "acknowledged", "belay update --finish");
-        assertThat(restarts).isZero();
+        assertThat(restartCount).isZero();
         assertThat(home.resolve("current")).doesNotExist();
     }
 
-    private void install(Path home) throws IOException {
+    private void installTwoVersions(Path home) throws IOException {
         for (var version : List.of("0.2.0", "0.3.0")) {
             Files.createDirectories(home.resolve("run").resolve(version));
         }
@@ -81,18 +81,18 @@ class UpdateCommandTest {
     }
 
     @Test
-    void thereIsNoWayBackWithASettingThatCameLater(@TempDir Path home) throws IOException {
-        install(home);
-        newSettings = List.of("belay.alerts.webhook");
+    void refusesRollbackWhenNewerSettingIsUsed(@TempDir Path home) throws IOException {
+        installTwoVersions(home);
+        unsupportedSettings = List.of("belay.alerts.webhook");
 
         assertThat(update("--back")).isEqualTo(1);
         assertThat(err.toString()).contains("0.2.0", "belay.alerts.webhook");
-        assertThat(restarts).isZero();
+        assertThat(restartCount).isZero();
         assertThat(home.resolve("current")).doesNotExist();
     }
 
     @Test
-    void aVmWithASharedDiskHasToLeaveFirst() throws IOException {
+    void refusesUpdateWhileVmWithSharedDiskRunsOnNode() throws IOException {
         var vms =
                 ApiClient.MAPPER.readTree(
                         """
@@ -101,24 +101,24 @@ class UpdateCommandTest {
                          {"name": "off", "primary": null, "disks": [{"kind": "SHARED"}]}]
                         """);
 
-        assertThatThrownBy(() -> UpdateGuard.refuseWithSharedDisks(vms, "alpha"))
+        assertThatThrownBy(() -> UpdateGuard.checkSharedDisks(vms, "alpha"))
                 .isInstanceOf(CliException.class)
                 .hasMessageContainingAll("alpha", "shared disks", "(web)");
-        UpdateGuard.refuseWithSharedDisks(vms, "bravo");
+        UpdateGuard.checkSharedDisks(vms, "bravo");
     }
 
     @Test
-    void aNodeThatIsBackAlreadyIsNotRestarted(@TempDir Path home) throws IOException {
-        install(home);
-        runsFrom = Optional.of(Path.of("0.2.0"));
+    void skipsRestartWhenAlreadyRolledBack(@TempDir Path home) throws IOException {
+        installTwoVersions(home);
+        runningDirectory = Optional.of(Path.of("0.2.0"));
 
         assertThat(update("--back")).as(err.toString()).isZero();
         assertThat(err.toString()).contains("already", "0.2.0");
-        assertThat(restarts).isZero();
+        assertThat(restartCount).isZero();
     }
 
     @Test
-    void aProcessWhoseJarsWereBuiltAnewDoesNotRunFromThem(@TempDir Path target) throws IOException {
+    void detectsThatJarsOfRunningProcessWereReplaced(@TempDir Path target) throws IOException {
         var jar = Files.createDirectory(target.toRealPath().resolve("lib")).resolve("belay.jar");
         Files.writeString(jar, "old");
         var process =
@@ -126,43 +126,43 @@ class UpdateCommandTest {
                         .start();
         try {
             assertThat(process.getInputStream().read()).isEqualTo('\n');
-            var seen = Path.of("/proc/" + process.pid());
-            assertThat(SystemdNode.runsFrom(seen, target)).isTrue();
+            var procDirectory = Path.of("/proc/" + process.pid());
+            assertThat(SystemdNodeService.runsFrom(procDirectory, target)).isTrue();
 
             Files.delete(jar);
             Files.writeString(jar, "new");
 
-            assertThat(SystemdNode.runsFrom(seen, target)).isFalse();
+            assertThat(SystemdNodeService.runsFrom(procDirectory, target)).isFalse();
         } finally {
             process.destroyForcibly();
         }
     }
 
     @Test
-    void aNodeThatAMajorityNeedsIsNotUpdatedAndOneThatVotesAloneIsWithAWord() throws IOException {
-        var two = nodes(true, true);
-        assertThatThrownBy(() -> UpdateGuard.refuseWithoutMajority(two, "alpha"))
+    void refusesUpdateThatBreaksQuorumUnlessNodeIsOnlyVoter() throws IOException {
+        var twoVoters = nodes(true, true);
+        assertThatThrownBy(() -> UpdateGuard.checkQuorum(twoVoters, "alpha"))
                 .isInstanceOf(CliException.class)
                 .hasMessageContainingAll("without alpha", "quorum");
-        assertThat(UpdateGuard.warning(two, "alpha")).isEmpty();
+        assertThat(UpdateGuard.singleVoterWarning(twoVoters, "alpha")).isEmpty();
 
-        var alone = nodes(true, false);
-        UpdateGuard.refuseWithoutMajority(alone, "alpha");
-        assertThat(UpdateGuard.warning(alone, "alpha").orElseThrow())
+        var singleVoter = nodes(true, false);
+        UpdateGuard.checkQuorum(singleVoter, "alpha");
+        assertThat(UpdateGuard.singleVoterWarning(singleVoter, "alpha").orElseThrow())
                 .contains("alpha", "only voting node");
-        assertThat(UpdateGuard.warning(nodes(false, true), "alpha")).isEmpty();
+        assertThat(UpdateGuard.singleVoterWarning(nodes(false, true), "alpha")).isEmpty();
     }
 
-    private static JsonNode nodes(boolean needed, boolean bravoVotes) throws IOException {
+    private static JsonNode nodes(boolean alphaNeededForQuorum, boolean isBravoVoter) throws IOException {
         return ApiClient.MAPPER.readTree(
                 """
                 [{"name": "alpha", "voter": true, "needed": %s}, {"name": "bravo", "voter": %s, "needed": false}]
                 """
-                        .formatted(needed, bravoVotes));
+                        .formatted(alphaNeededForQuorum, isBravoVoter));
     }
 
     @Test
-    void anUpdateIsMadeFinal() {
+    void finishOptionFinalizesUpdate() {
         assertThat(update("--finish")).isZero();
         assertThat(out.toString()).contains("The update is final");
         assertThat(update("--finish", "--back")).isEqualTo(2);
@@ -177,46 +177,46 @@ class UpdateCommandTest {
                 "0.3.0 | 0.3.0 | 2026-11-01T12:00:20Z | All nodes have 0.3.0. The update becomes final in a minute. To finalize it now: belay update --finish",
                 "0.3.0 | 0.3.0 | null | All nodes have 0.3.0."
             })
-    void itTellsWhichNodesAreNext(String alpha, String bravo, String due, String told)
+    void describesRolloutProgress(String alphaRelease, String bravoRelease, String finalizesAt, String expected)
             throws IOException {
-        var versions =
+        var versionsJson =
                 """
                 {"next": 2, "due": %s, "nodes": [{"name": "alpha", "release": %s}, {"name": "bravo", "release": %s}]}
                 """
-                        .formatted(json(due), json(alpha + "-SNAPSHOT"), json(bravo));
+                        .formatted(toJsonLiteral(finalizesAt), toJsonLiteral(alphaRelease + "-SNAPSHOT"), toJsonLiteral(bravoRelease));
 
-        assertThat(UpdateCommand.howFar(ApiClient.MAPPER.readTree(versions), "0.3.0", NOW))
-                .isEqualTo(told);
+        assertThat(UpdateCommand.describeRollout(ApiClient.MAPPER.readTree(versionsJson), "0.3.0", NOW))
+                .isEqualTo(expected);
     }
 
-    private static String json(String word) {
-        return word.equals("null") ? word : '"' + word + '"';
+    private static String toJsonLiteral(String value) {
+        return value.equals("null") ? value : '"' + value + '"';
     }
 
-    private int update(String... words) {
+    private int update(String... args) {
         var service =
                 new NodeService() {
                     @Override
-                    public boolean runsFrom(Path folder) {
-                        return runsFrom.filter(folder::endsWith).isPresent();
+                    public boolean runsFrom(Path directory) {
+                        return runningDirectory.filter(directory::endsWith).isPresent();
                     }
 
                     @Override
-                    public List<String> settingsUnknownTo(Path folder) {
-                        return newSettings;
+                    public List<String> settingsUnsupportedBy(Path directory) {
+                        return unsupportedSettings;
                     }
 
                     @Override
-                    public NeededVersion needs() {
-                        return needed;
+                    public RequiredClusterVersion requiredVersion() {
+                        return requiredVersion;
                     }
 
                     @Override
                     public void restart() {
-                        restarts++;
+                        restartCount++;
                     }
                 };
-        var line =
+        var commandLine =
                 new CommandLine(
                         new UpdateCommand(
                                 name ->
@@ -224,6 +224,6 @@ class UpdateCommandTest {
                                                 .filter(_ -> name.equals("BELAY_API")),
                                 service,
                                 versions));
-        return line.setOut(new PrintWriter(out)).setErr(new PrintWriter(err)).execute(words);
+        return commandLine.setOut(new PrintWriter(out)).setErr(new PrintWriter(err)).execute(args);
     }
 }

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 /** Where a failover went, as its first line tells it. */
 class FailoverTimelineTest {
-    private static String printed(String to, String totalMs) throws JsonProcessingException {
+    private static String render(String to, String totalMs) throws JsonProcessingException {
         var failover =
                 """
                 [{"number": 1, "cause": "server alpha is lost", "from": "alpha", "to": %s,
@@ -25,19 +25,19 @@ class FailoverTimelineTest {
     }
 
     @Test
-    void aMoveNamesBothServers() throws JsonProcessingException {
-        assertThat(printed("\"beta\"", "7250"))
+    void showsBothServersWhenVmMoves() throws JsonProcessingException {
+        assertThat(render("\"beta\"", "7250"))
                 .startsWith("Failover 1: from alpha to beta, 7.250 s");
     }
 
     @Test
-    void aRestartOnTheSameServerIsNoMove() throws JsonProcessingException {
-        assertThat(printed("\"alpha\"", "700")).startsWith("Failover 1: stays on alpha, 0.700 s");
+    void reportsRestartOnSameServer() throws JsonProcessingException {
+        assertThat(render("\"alpha\"", "700")).startsWith("Failover 1: stays on alpha, 0.700 s");
     }
 
     @Test
-    void oneThatGoesOnSaysSo() throws JsonProcessingException {
-        assertThat(printed("null", "null"))
+    void marksUnfinishedFailoverAsInProgress() throws JsonProcessingException {
+        assertThat(render("null", "null"))
                 .startsWith("Failover 1: from alpha to ")
                 .contains("in progress");
     }

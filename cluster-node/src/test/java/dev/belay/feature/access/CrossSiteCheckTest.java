@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.admin.NodeInfo;
 import dev.belay.http.Endpoint;
-import dev.belay.http.Gate;
+import dev.belay.http.SharedTokenAuth;
 import dev.belay.http.Problem;
 import dev.belay.http.TestNode;
-import dev.belay.http.Token;
+import dev.belay.http.SharedToken;
 import dev.belay.model.ServerName;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -31,7 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** A page that somebody has open changes nothing here, and learns nothing. */
 class CrossSiteCheckTest {
     private static final String TOKEN = "0123456789abcdef";
-    private static final Gate OPEN = new Gate(Optional.empty());
+    private static final SharedTokenAuth NO_TOKEN = new SharedTokenAuth(Optional.empty());
 
     private static final NodeInfo ALPHA =
             new NodeInfo(
@@ -54,7 +54,7 @@ class CrossSiteCheckTest {
     @SuppressWarnings("NullAway.Init")
     private Path root;
 
-    private Optional<Problem> refusal(
+    private Optional<Problem> check(
             Optional<SSLContext> tls, HttpMethod method, String host, String origin) {
         var request = HttpRequest.create("/api/v1/vms").withMethod(method);
         if (!host.isEmpty()) {
@@ -63,7 +63,7 @@ class CrossSiteCheckTest {
         if (!origin.isEmpty()) {
             request = request.addHeader(RawHeader.create("Origin", origin));
         }
-        return new CrossSiteCheck(new Endpoint("127.0.0.1", 7350, OPEN, tls), List.of(ALPHA), root)
+        return new CrossSiteCheck(new Endpoint("127.0.0.1", 7350, NO_TOKEN, tls), List.of(ALPHA), root)
                 .refusal(request);
     }
 
@@ -84,9 +84,9 @@ class CrossSiteCheckTest {
         "10.1, false",
         "alpha.localhost, true"
     })
-    void onlyByItsOwnNamesIsANodeAsked(String host, boolean answered) {
-        assertThat(refusal(Optional.empty(), HttpMethods.GET, host, "").isEmpty())
-                .isEqualTo(answered);
+    void acceptsOnlyIpAddressesAndKnownHostNames(String host, boolean isAccepted) {
+        assertThat(check(Optional.empty(), HttpMethods.GET, host, "").isEmpty())
+                .isEqualTo(isAccepted);
     }
 
     /** Operators have names from there that no setting of Belay has. */
@@ -101,7 +101,7 @@ class CrossSiteCheckTest {
         "ads.example, false",
         "example.net, false"
     })
-    void theMachinesOwnFilesTellItsOtherNames(String host, boolean answered) throws IOException {
+    void acceptsHostNamesFromSystemFiles(String host, boolean isAccepted) throws IOException {
         write("proc/sys/kernel/hostname", "kvm7\n");
         write(
                 "etc/hosts",
@@ -112,8 +112,8 @@ class CrossSiteCheckTest {
                 """);
         write("etc/resolv.conf", "nameserver 10.0.0.1\nsearch lan corp.example.\n");
 
-        assertThat(refusal(Optional.empty(), HttpMethods.GET, host, "").isEmpty())
-                .isEqualTo(answered);
+        assertThat(check(Optional.empty(), HttpMethods.GET, host, "").isEmpty())
+                .isEqualTo(isAccepted);
     }
 
     private void write(String file, String text) throws IOException {
@@ -122,11 +122,11 @@ class CrossSiteCheckTest {
     }
 
     @Test
-    void itsCertificateSaysByWhichNamesANodeIsAsked() throws Exception {
+    void tlsSkipsHostCheckButNotOriginCheck() throws Exception {
         var tls = Optional.of(SSLContext.getDefault());
 
-        assertThat(refusal(tls, HttpMethods.GET, "other.example.org", "")).isEmpty();
-        assertThat(refusal(tls, HttpMethods.POST, "alpha", "https://other.example")).isPresent();
+        assertThat(check(tls, HttpMethods.GET, "other.example.org", "")).isEmpty();
+        assertThat(check(tls, HttpMethods.POST, "alpha", "https://other.example")).isPresent();
     }
 
     @ParameterizedTest
@@ -142,13 +142,13 @@ class CrossSiteCheckTest {
         "chrome-extension://abcdef, false",
         "null, false"
     })
-    void onlyItsOwnPagesGiveOrders(String origin, boolean taken) {
-        for (var order : List.of(HttpMethods.POST, HttpMethods.PUT, HttpMethods.DELETE)) {
-            assertThat(refusal(Optional.empty(), order, "alpha:7350", origin).isEmpty())
-                    .as("%s", order)
-                    .isEqualTo(taken);
+    void acceptsModifyingRequestsOnlyFromOwnOrigin(String origin, boolean isAccepted) {
+        for (var method : List.of(HttpMethods.POST, HttpMethods.PUT, HttpMethods.DELETE)) {
+            assertThat(check(Optional.empty(), method, "alpha:7350", origin).isEmpty())
+                    .as("%s", method)
+                    .isEqualTo(isAccepted);
         }
-        assertThat(refusal(Optional.empty(), HttpMethods.GET, "alpha:7350", origin))
+        assertThat(check(Optional.empty(), HttpMethods.GET, "alpha:7350", origin))
                 .as("no page can read the answer")
                 .isEmpty();
     }
@@ -163,13 +163,13 @@ class CrossSiteCheckTest {
                 "Host: other.example",
                 "Host: other.example\r\nOrigin: http://other.example"
             })
-    void whatSuchAPageSendsChangesNothing(String headers, @TempDir Path folder) throws Exception {
-        var token = Token.read(Files.writeString(folder.resolve("token"), TOKEN));
-        try (var node = new TestNode(new Gate(Optional.of(token)), Optional.empty())) {
-            assertThat(send(node, headers)).contains(" 403 ", "urn:belay:problem:foreign-page");
-            assertThat(node.admin.vms()).isEmpty();
+    void rejectsCrossSiteRequestWithoutToken(String headers, @TempDir Path directory) throws Exception {
+        var token = SharedToken.read(Files.writeString(directory.resolve("token"), TOKEN));
+        try (var node = new TestNode(new SharedTokenAuth(Optional.of(token)), Optional.empty())) {
+            assertThat(sendCreateRequest(node, headers)).contains(" 403 ", "urn:belay:problem:foreign-page");
+            assertThat(node.cluster.vms()).isEmpty();
 
-            assertThat(send(node, headers + "\r\nAuthorization: Bearer " + TOKEN))
+            assertThat(sendCreateRequest(node, headers + "\r\nAuthorization: Bearer " + TOKEN))
                     .as("no page knows the token")
                     .contains(" 201 ");
         }
@@ -177,15 +177,15 @@ class CrossSiteCheckTest {
 
     /** Load balancers ask by names of their own, and need no more than that. */
     @Test
-    void whoAsksByAnotherNameSeesThatANodeIsWellAndNoMore() throws IOException {
+    void healthCheckWithForeignHostReturnsOnlyReadiness() throws IOException {
         try (var node = new TestNode()) {
-            var answer = exchange(node, "GET /api/v1/health/ready", "Host: other.example", "");
+            var response = exchange(node, "GET /api/v1/health/ready", "Host: other.example", "");
 
-            assertThat(answer).contains(" 200 ").endsWith("{\"ready\":true}");
+            assertThat(response).contains(" 200 ").endsWith("{\"ready\":true}");
         }
     }
 
-    private static String send(TestNode node, String headers) throws IOException {
+    private static String sendCreateRequest(TestNode node, String headers) throws IOException {
         return exchange(
                 node,
                 "POST /api/v1/vms",
@@ -193,12 +193,12 @@ class CrossSiteCheckTest {
                 TestNode.spec("web"));
     }
 
-    private static String exchange(TestNode node, String what, String headers, String body)
+    private static String exchange(TestNode node, String methodAndPath, String headers, String body)
             throws IOException {
         try (var socket = new Socket(InetAddress.getLoopbackAddress(), node.port())) {
             var request =
                     "%s HTTP/1.1\r\n%s\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s"
-                            .formatted(what, headers, body.length(), body);
+                            .formatted(methodAndPath, headers, body.length(), body);
             socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
             return new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         }

@@ -6,71 +6,71 @@ import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
 class LoginThrottleTest {
-    private static final String HERE = "192.0.2.7";
+    private static final String ADDRESS = "192.0.2.7";
 
-    private long now = Duration.ofDays(1).toNanos();
-    private final LoginThrottle guesses = new LoginThrottle(() -> now);
+    private long nowNanos = Duration.ofDays(1).toNanos();
+    private final LoginThrottle throttle = new LoginThrottle(() -> nowNanos);
 
-    private void pass(Duration time) {
-        now += time.toNanos();
+    private void advance(Duration duration) {
+        nowNanos += duration.toNanos();
     }
 
-    private boolean mayTry(String name, String address) {
-        return guesses.begin(name, address).isEmpty();
+    private boolean tryBeginLogin(String userName, String address) {
+        return throttle.beginAttempt(userName, address).isEmpty();
     }
 
     @Test
-    void afterFiveWrongOnesThereIsOneTryInTenSeconds() {
+    void allowsOneAttemptPerTenSecondsAfterFiveFailures() {
         for (int i = 0; i < 5; i++) {
-            assertThat(mayTry("ada", HERE)).isTrue();
+            assertThat(tryBeginLogin("ada", ADDRESS)).isTrue();
         }
-        assertThat(guesses.begin("ada", HERE)).hasValue(Duration.ofSeconds(10));
+        assertThat(throttle.beginAttempt("ada", ADDRESS)).hasValue(Duration.ofSeconds(10));
 
-        pass(Duration.ofSeconds(10));
-        assertThat(mayTry("ada", HERE)).isTrue();
-        assertThat(mayTry("ada", HERE)).isFalse();
+        advance(Duration.ofSeconds(10));
+        assertThat(tryBeginLogin("ada", ADDRESS)).isTrue();
+        assertThat(tryBeginLogin("ada", ADDRESS)).isFalse();
     }
 
     @Test
-    void everNewNamesDoNotHelp() {
+    void throttlesAddressThatTriesManyNames() {
         for (int i = 0; i < 20; i++) {
-            assertThat(mayTry("name" + i, HERE)).isTrue();
+            assertThat(tryBeginLogin("name" + i, ADDRESS)).isTrue();
         }
 
-        assertThat(mayTry("another", HERE)).isFalse();
-        assertThat(mayTry("another", "192.0.2.8")).isTrue();
+        assertThat(tryBeginLogin("another", ADDRESS)).isFalse();
+        assertThat(tryBeginLogin("another", "192.0.2.8")).isTrue();
     }
 
     @Test
-    void manyMayLogInFromOneAddress() {
+    void allowsManySuccessfulLoginsFromOneAddress() {
         for (int i = 0; i < 50; i++) {
-            assertThat(mayTry("name" + i, HERE)).isTrue();
-            guesses.right("name" + i, HERE);
+            assertThat(tryBeginLogin("name" + i, ADDRESS)).isTrue();
+            throttle.onSuccess("name" + i, ADDRESS);
         }
     }
 
     @Test
-    void nobodyElseIsLockedOut() {
+    void doesNotLockOutOtherUsersOrAddresses() {
         for (int i = 0; i < 9; i++) {
-            guesses.begin("ada", HERE);
+            throttle.beginAttempt("ada", ADDRESS);
         }
 
-        assertThat(mayTry("ada", "192.0.2.8")).isTrue();
-        assertThat(mayTry("bob", HERE)).isTrue();
+        assertThat(tryBeginLogin("ada", "192.0.2.8")).isTrue();
+        assertThat(tryBeginLogin("bob", ADDRESS)).isTrue();
     }
 
     @Test
-    void theRightPasswordAndAnHourWithoutATryMakeItForgotten() {
+    void resetsAfterSuccessfulLoginOrOneHourWithoutAttempts() {
         for (int i = 0; i < 5; i++) {
-            guesses.begin("ada", HERE);
-            guesses.begin("bob", HERE);
+            throttle.beginAttempt("ada", ADDRESS);
+            throttle.beginAttempt("bob", ADDRESS);
         }
-        guesses.right("ada", HERE);
-        assertThat(mayTry("ada", HERE)).isTrue();
-        assertThat(mayTry("ada", HERE)).isTrue();
+        throttle.onSuccess("ada", ADDRESS);
+        assertThat(tryBeginLogin("ada", ADDRESS)).isTrue();
+        assertThat(tryBeginLogin("ada", ADDRESS)).isTrue();
 
-        pass(Duration.ofHours(1));
-        assertThat(mayTry("bob", HERE)).isTrue();
-        assertThat(mayTry("bob", HERE)).isTrue();
+        advance(Duration.ofHours(1));
+        assertThat(tryBeginLogin("bob", ADDRESS)).isTrue();
+        assertThat(tryBeginLogin("bob", ADDRESS)).isTrue();
     }
 }

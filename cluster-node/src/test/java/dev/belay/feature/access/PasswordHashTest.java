@@ -2,7 +2,7 @@ package dev.belay.feature.access;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.access.Secret;
+import dev.belay.decision.access.SecretHash;
 import java.util.Base64;
 import java.util.Optional;
 import java.util.Random;
@@ -15,32 +15,32 @@ class PasswordHashTest {
     private static final String PASSWORD = "correct horse";
 
     /** Written by release 0.3.0. */
-    private static final String LEGACY =
+    private static final String LEGACY_HASH =
             "Lp1T8txWv5nMcFt5BeMNzA==$HTNXm/xuysC+9ag9DzDhnNHwOhkh2863xxb82082VLo=";
 
     /** Written by libargon2, with a different cost, salt length and hash length. */
-    private static final String REFERENCE =
+    private static final String LIBARGON2_HASH =
             "$argon2id$v=19$m=64,t=3,p=2$ZXhhbXBsZSBzYWx0$867k7Hwl1dIlVInK3PS6FYktgf9EyRFv";
 
     private static byte[] salt() {
-        return Base64.getDecoder().decode(LEGACY.substring(0, LEGACY.indexOf('$')));
+        return Base64.getDecoder().decode(LEGACY_HASH.substring(0, LEGACY_HASH.indexOf('$')));
     }
 
     @Test
-    void theLegacyFormatIsWrittenBeforeClusterVersion4() {
-        assertThat(PasswordHash.create(PASSWORD, salt(), 3)).isEqualTo(LEGACY);
+    void writesLegacyFormatBeforeClusterVersion4() {
+        assertThat(PasswordHash.create(PASSWORD, salt(), 3)).isEqualTo(LEGACY_HASH);
     }
 
     @Test
-    void clusterVersion4WritesPhcStrings() {
+    void writesPhcFormatFromClusterVersion4() {
         assertThat(PasswordHash.create(PASSWORD, salt(), 4))
-                .isEqualTo("$argon2id$v=19$m=19456,t=2,p=1$" + LEGACY.replace("=", ""));
+                .isEqualTo("$argon2id$v=19$m=19456,t=2,p=1$" + LEGACY_HASH.replace("=", ""));
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {LEGACY, REFERENCE})
-    void aHashIsVerifiedWithItsOwnCost(String stored) {
-        var hash = PasswordHash.parse(stored).orElseThrow();
+    @ValueSource(strings = {LEGACY_HASH, LIBARGON2_HASH})
+    void verifiesHashWithItsStoredCost(String encodedHash) {
+        var hash = PasswordHash.parse(encodedHash).orElseThrow();
 
         assertThat(hash.matches(PASSWORD)).isTrue();
         assertThat(hash.matches(PASSWORD + "s")).isFalse();
@@ -58,24 +58,24 @@ class PasswordHashTest {
         "64,1,0,false",
         "4294967360,1,1,false"
     })
-    void theCostIsBounded(long memory, int iterations, int lanes, boolean isAccepted) {
+    void rejectsCostOutsideLimits(long memoryKiB, int iterations, int lanes, boolean isAccepted) {
         var text =
-                REFERENCE.replace(
-                        "m=64,t=3,p=2", "m=%s,t=%s,p=%s".formatted(memory, iterations, lanes));
+                LIBARGON2_HASH.replace(
+                        "m=64,t=3,p=2", "m=%s,t=%s,p=%s".formatted(memoryKiB, iterations, lanes));
 
         assertThat(PasswordHash.parse(text).isPresent()).isEqualTo(isAccepted);
     }
 
     @Test
-    void aHashWithACharacterAddedOrRemovedNeverMatches() {
+    void hashWithAddedOrRemovedCharacterNeverMatches() {
         var random = new Random(1);
         for (int i = 0; i < 300; i++) {
-            var text = new StringBuilder(REFERENCE);
-            int at = random.nextInt(text.length());
+            var text = new StringBuilder(LIBARGON2_HASH);
+            int index = random.nextInt(text.length());
             if (random.nextBoolean()) {
-                text.deleteCharAt(at);
+                text.deleteCharAt(index);
             } else {
-                text.insert(at, (char) random.nextInt(128));
+                text.insert(index, (char) random.nextInt(128));
             }
             assertThat(PasswordHash.parse(text.toString()).filter(hash -> hash.matches(PASSWORD)))
                     .as("%s", text)
@@ -84,7 +84,7 @@ class PasswordHashTest {
     }
 
     @Test
-    void aMalformedHashFailsTheLogin() {
-        assertThat(Passwords.isRight("", Optional.of(new Secret("$")))).isFalse();
+    void malformedHashFailsLogin() {
+        assertThat(Passwords.verify("", Optional.of(new SecretHash("$")))).isFalse();
     }
 }

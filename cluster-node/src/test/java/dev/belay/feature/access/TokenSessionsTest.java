@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.TokenSession;
 import dev.belay.http.Endpoint;
-import dev.belay.http.FakeAdmin;
-import dev.belay.http.Gate;
-import dev.belay.http.Limits;
-import dev.belay.http.Token;
+import dev.belay.http.FakeCluster;
+import dev.belay.http.SharedTokenAuth;
+import dev.belay.http.ApiLimits;
+import dev.belay.http.SharedToken;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Files;
@@ -33,11 +33,11 @@ class TokenSessionsTest {
     private static final ActorSystem<Void> SYSTEM =
             ActorSystem.create(Behaviors.empty(), "sessions");
     private static final String TOKEN = "0123456789abcdef";
-    private static final String PATH = "/api/v1/session";
+    private static final String SESSION_PATH = "/api/v1/session";
 
-    private final FakeAdmin cluster = new FakeAdmin();
+    private final FakeCluster cluster = new FakeCluster();
     private final Path directory;
-    private final Gate gate;
+    private final SharedTokenAuth authenticator;
     private final TokenSessions alpha;
     private final TokenSessions beta;
     private volatile Instant now = Instant.parse("2026-11-01T08:00:00Z");
@@ -45,9 +45,9 @@ class TokenSessionsTest {
     TokenSessionsTest(@TempDir Path directory) throws IOException {
         this.directory = directory;
         cluster.version = 4;
-        gate = gate(TOKEN);
-        alpha = start("alpha", cluster);
-        beta = start("beta", cluster);
+        authenticator = authenticatorFor(TOKEN);
+        alpha = startNode("alpha", cluster);
+        beta = startNode("beta", cluster);
     }
 
     @AfterAll
@@ -55,20 +55,20 @@ class TokenSessionsTest {
         SYSTEM.terminate();
     }
 
-    private Gate gate(String token) throws IOException {
+    private SharedTokenAuth authenticatorFor(String token) throws IOException {
         var file = Files.createTempFile(directory, "token", "");
-        return new Gate(Optional.of(Token.read(Files.writeString(file, token))));
+        return new SharedTokenAuth(Optional.of(SharedToken.read(Files.writeString(file, token))));
     }
 
-    private TokenSessions start(String name, FakeAdmin log) {
-        return new TokenSessions(log, log, () -> now, Optional.of(directory.resolve(name)));
+    private TokenSessions startNode(String name, FakeCluster fakeCluster) {
+        return new TokenSessions(fakeCluster, fakeCluster, () -> now, Optional.of(directory.resolve(name)));
     }
 
     private HttpResponse call(TokenSessions node, HttpRequest request, String header, String value)
             throws Exception {
         cluster.tokenSessions = node;
         var peer = RemoteAddress.create(InetAddress.ofLiteral("192.0.2.7"));
-        return cluster.api(Limits.DEFAULT, new Endpoint("127.0.0.1", 0, gate, Optional.empty()))
+        return cluster.api(ApiLimits.DEFAULT, new Endpoint("127.0.0.1", 0, authenticator, Optional.empty()))
                 .function(SYSTEM)
                 .apply(
                         request.addHeader(RawHeader.create(header, value))
@@ -78,35 +78,35 @@ class TokenSessionsTest {
     }
 
     private String logIn() throws Exception {
-        var response = call(alpha, HttpRequest.POST(PATH), "Authorization", "Bearer " + TOKEN);
+        var response = call(alpha, HttpRequest.POST(SESSION_PATH), "Authorization", "Bearer " + TOKEN);
         return response.getHeader("Set-Cookie").orElseThrow().value().split(";", 2)[0];
     }
 
     private int logOut(String cookie) throws Exception {
-        return call(alpha, HttpRequest.DELETE(PATH), "Cookie", cookie).status().intValue();
+        return call(alpha, HttpRequest.DELETE(SESSION_PATH), "Cookie", cookie).status().intValue();
     }
 
     private int status(TokenSessions node, String cookie) throws Exception {
-        return call(node, HttpRequest.GET(PATH), "Cookie", cookie).status().intValue();
+        return call(node, HttpRequest.GET(SESSION_PATH), "Cookie", cookie).status().intValue();
     }
 
     @Test
-    void aSessionWorksOnEveryNodeForTwelveHours() throws Exception {
+    void sessionWorksOnEveryNodeForTwelveHours() throws Exception {
         var cookie = logIn();
-        var body = (HttpEntity.Strict) call(beta, HttpRequest.GET(PATH), "Cookie", cookie).entity();
+        var body = (HttpEntity.Strict) call(beta, HttpRequest.GET(SESSION_PATH), "Cookie", cookie).entity();
         assertThat(body.getData().utf8String()).contains("2026-11-01T20:00:00Z");
 
         now = Instant.parse("2026-11-01T19:59:59Z");
-        assertThat(status(start("alpha", cluster), cookie)).isEqualTo(200);
+        assertThat(status(startNode("alpha", cluster), cookie)).isEqualTo(200);
 
         now = Instant.parse("2026-11-01T20:00:00Z");
         assertThat(status(alpha, cookie)).isEqualTo(401);
-        cluster.knowsAccounts = false;
+        cluster.accountsLoaded = false;
         assertThat(status(alpha, cookie)).isEqualTo(401);
     }
 
     @Test
-    void aSessionFromAClockThatIsFarAheadIsRejected() throws Exception {
+    void rejectsSessionIssuedFarInFuture() throws Exception {
         var cookie = logIn();
         now = Instant.parse("2026-11-01T06:00:00Z");
 
@@ -114,30 +114,30 @@ class TokenSessionsTest {
     }
 
     @Test
-    void loggingOutEndsOnlyThatSessionOnEveryNode() throws Exception {
+    void logoutAppliesOnEveryNodeAndSparesOtherSessions() throws Exception {
         var cookie = logIn();
-        var other = logIn();
+        var otherCookie = logIn();
 
         assertThat(logOut(cookie)).isEqualTo(200);
 
         assertThat(status(alpha, cookie)).isEqualTo(401);
         assertThat(status(beta, cookie)).isEqualTo(401);
-        assertThat(status(alpha, other)).isEqualTo(200);
-        assertThat(cluster.accounts().areUsed()).isFalse();
+        assertThat(status(alpha, otherCookie)).isEqualTo(200);
+        assertThat(cluster.accounts().requiresAuthentication()).isFalse();
     }
 
     @Test
-    void aRestartedNodeKnowsLogoutsBeforeItReadsTheClusterLog() throws Exception {
+    void restartedNodeEnforcesLogoutsBeforeReadingClusterLog() throws Exception {
         var cookie = logIn();
         logOut(cookie);
         beta.sync();
 
-        assertThat(status(start("alpha", new FakeAdmin()), cookie)).isEqualTo(401);
-        assertThat(status(start("beta", new FakeAdmin()), cookie)).isEqualTo(401);
+        assertThat(status(startNode("alpha", new FakeCluster()), cookie)).isEqualTo(401);
+        assertThat(status(startNode("beta", new FakeCluster()), cookie)).isEqualTo(401);
     }
 
     @Test
-    void aLogoutDuringAnUpdateIsReplicatedOnceTheUpdateIsFinal() throws Exception {
+    void logoutDuringUpdateIsReplicatedOnceUpdateIsFinal() throws Exception {
         cluster.version = 3;
         var cookie = logIn();
         assertThat(logOut(cookie)).isEqualTo(200);
@@ -146,42 +146,42 @@ class TokenSessionsTest {
         assertThat(cluster.state(Singletons.REVOKED_SESSIONS).sessions()).isEmpty();
 
         cluster.version = 4;
-        start("alpha", cluster).sync();
+        startNode("alpha", cluster).sync();
 
         assertThat(status(beta, cookie)).isEqualTo(401);
     }
 
     @Test
-    void aLogoutThatCannotBeStoredIsReportedAndRetried() throws Exception {
+    void failureToStoreLogoutIsReportedAndRetried() throws Exception {
         var cookie = logIn();
-        var obstacle = Files.createDirectory(directory.resolve("alpha"));
+        var blockingDirectory = Files.createDirectory(directory.resolve("alpha"));
         assertThat(logOut(cookie)).isEqualTo(503);
         assertThat(status(alpha, cookie)).isEqualTo(401);
 
-        Files.delete(obstacle);
+        Files.delete(blockingDirectory);
         alpha.sync();
 
         assertThat(status(beta, cookie)).isEqualTo(401);
     }
 
     @Test
-    void aCookieIsValidOnlyUnchangedAndWithTheSameToken() throws IOException {
+    void rejectsCookieThatIsAlteredOrSignedWithAnotherToken() throws IOException {
         var session = new TokenSession("abc123", now);
-        var cookie = gate.cookie(session).orElseThrow();
-        assertThat(gate.session(cookie)).contains(session);
-        assertThat(gate(TOKEN + "0").session(cookie)).isEmpty();
-        assertThat(new Gate(Optional.empty()).session(cookie)).isEmpty();
+        var cookie = authenticator.signSession(session).orElseThrow();
+        assertThat(authenticator.verifySession(cookie)).contains(session);
+        assertThat(authenticatorFor(TOKEN + "0").verifySession(cookie)).isEmpty();
+        assertThat(new SharedTokenAuth(Optional.empty()).verifySession(cookie)).isEmpty();
 
         var random = new Random(1);
         for (int i = 0; i < 1000; i++) {
-            int at = random.nextInt(cookie.length());
-            var changed =
-                    cookie.substring(0, at)
+            int index = random.nextInt(cookie.length());
+            var alteredCookie =
+                    cookie.substring(0, index)
                             + (char) random.nextInt(128)
-                            + cookie.substring(at + random.nextInt(2));
-            assertThat(gate.session(changed).isPresent())
-                    .as("%s", changed)
-                    .isEqualTo(changed.equals(cookie));
+                            + cookie.substring(index + random.nextInt(2));
+            assertThat(authenticator.verifySession(alteredCookie).isPresent())
+                    .as("%s", alteredCookie)
+                    .isEqualTo(alteredCookie.equals(cookie));
         }
     }
 }

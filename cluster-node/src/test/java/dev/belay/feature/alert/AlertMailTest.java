@@ -7,7 +7,7 @@ import dev.belay.config.MailAccount;
 import dev.belay.config.MailAccount.Tls;
 import dev.belay.decision.alert.Alert;
 import dev.belay.decision.status.Concern;
-import dev.belay.http.FakeAdmin;
+import dev.belay.http.FakeCluster;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.os.PeriodicTask;
@@ -39,71 +39,71 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** What a mail server gets of an alert, and what becomes of one that it does not take. */
 class AlertMailTest {
-    private static final Duration PATIENCE = Duration.ofMinutes(1);
-    private static final Instant BEGUN = Instant.parse("2026-12-23T03:00:00Z");
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
+    private static final Instant OPENED_AT = Instant.parse("2026-12-23T03:00:00Z");
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
-    private static Alert alert(boolean over, String title, String why) {
+    private static Alert alert(boolean isResolved, String title, String reason) {
         return new Alert(
-                over ? Alert.Occasion.RESOLVED : Alert.Occasion.OPENED,
+                isResolved ? Alert.Transition.RESOLVED : Alert.Transition.OPENED,
                 new Concern(
                         "server/alpha",
                         Concern.Kind.SERVER,
                         Concern.Urgency.SOON,
                         Optional.empty(),
                         title,
-                        why,
+                        reason,
                         "Repair it.",
                         List.of(),
                         List.of(new VmName("web"))),
-                BEGUN);
+                OPENED_AT);
     }
 
-    private static MailAccount account(int port, Tls tls, String... to) {
+    private static MailAccount account(int port, Tls tls, String... recipients) {
         return new MailAccount(
-                "localhost", port, tls, "", Path.of(""), "belay@example.org", List.of(to));
+                "localhost", port, tls, "", Path.of(""), "belay@example.org", List.of(recipients));
     }
 
-    private static AlertMail mail(MailAccount account) {
-        return new AlertMail(account, "[10.0.0.11]", () -> "alpha 10.0.0.11");
+    private static AlertMailer mailer(MailAccount account) {
+        return new AlertMailer(account, "[10.0.0.11]", () -> "alpha 10.0.0.11");
     }
 
     @Test
-    void theSameMessageHasTheSameIdAndThatItIsMendedIsAnAnswer() throws Exception {
+    void duplicateReusesMessageIdAndResolutionRefersToIt() throws Exception {
         try (var server = new FakeMailServer(Optional.empty())) {
             var account = account(server.port(), Tls.OFF, "ops@example.org");
-            var lost = alert(false, "Server alpha is lost", "It does not answer.");
+            var alert = alert(false, "Server alpha is lost", "It does not answer.");
 
-            assertThat(mail(account).send(lost, "ops@example.org"))
+            assertThat(mailer(account).send(alert, "ops@example.org"))
                     .isEqualTo(
-                            new Delivery("mail", "", "ops@example.org: 250 2.0.0 queued as 4711"));
+                            new DeliveryResult("mail", "", "ops@example.org: 250 2.0.0 queued as 4711"));
             // Another node, which does not know that it was sent.
-            mail(account).send(lost, "ops@example.org");
-            mail(account)
+            mailer(account).send(alert, "ops@example.org");
+            mailer(account)
                     .send(
                             alert(true, "Server alpha is lost", "It does not answer."),
                             "ops@example.org");
 
-            var first = server.mails.take();
-            var again = server.mails.take();
-            var mended = server.mails.take();
-            assertThat(first.header("Message-ID"))
+            var original = server.mails.take();
+            var duplicate = server.mails.take();
+            var resolution = server.mails.take();
+            assertThat(original.header("Message-ID"))
                     .matches("<\\S+@example.org>")
-                    .isEqualTo(again.header("Message-ID"))
-                    .isNotEqualTo(mended.header("Message-ID"))
-                    .isEqualTo(mended.header("In-Reply-To"));
-            assertThat(first.header("Subject")).isEqualTo("Server alpha is lost");
-            assertThat(mended.header("Subject")).isEqualTo("Resolved: Server alpha is lost");
-            assertThat(first.body())
+                    .isEqualTo(duplicate.header("Message-ID"))
+                    .isNotEqualTo(resolution.header("Message-ID"))
+                    .isEqualTo(resolution.header("In-Reply-To"));
+            assertThat(original.header("Subject")).isEqualTo("Server alpha is lost");
+            assertThat(resolution.header("Subject")).isEqualTo("Resolved: Server alpha is lost");
+            assertThat(original.body())
                     .isEqualTo("It does not answer.\nWhat to do: Repair it.\nNot protected: web");
         }
     }
 
     @Test
-    void whatPeopleWriteStaysText() throws Exception {
+    void sanitizesControlCharactersInSubjectAndBody() throws Exception {
         try (var server = new FakeMailServer(Optional.empty())) {
-            mail(account(server.port(), Tls.OFF, "ops@example.org"))
+            mailer(account(server.port(), Tls.OFF, "ops@example.org"))
                     .send(
                             alert(
                                     false,
@@ -112,7 +112,7 @@ class AlertMailTest {
                             "ops@example.org");
 
             var mail = server.mails.take();
-            assertThat(mail.to()).containsExactly("ops@example.org");
+            assertThat(mail.recipients()).containsExactly("ops@example.org");
             assertThat(mail.header("Bcc")).isEmpty();
             assertThat(
                             MimeUtility.decodeText(
@@ -139,86 +139,86 @@ class AlertMailTest {
     }
 
     @Test
-    void anAddressThatIsRefusedKeepsNothingFromTheOthers() throws Exception {
+    void rejectedRecipientDoesNotBlockOtherRecipients() throws Exception {
         try (var server = new FakeMailServer(Optional.empty())) {
             var account = account(server.port(), Tls.OFF, "no-more@example.org", "ops@example.org");
 
             assertThat(
-                            new AlertTransports("", Webhook.NONE, Optional.of(mail(account)))
-                                    .all().stream().map(way -> way.test(alert(false, "Lost", ""))))
+                            new AlertTransports("", Webhook.NONE, Optional.of(mailer(account)))
+                                    .destinations().stream().map(transport -> transport.test(alert(false, "Lost", ""))))
                     .satisfiesExactly(
-                            refused ->
-                                    assertThat(refused.fault())
+                            refusedDelivery ->
+                                    assertThat(refusedDelivery.error())
                                             .startsWith("no-more@example.org: ")
                                             .contains("550 5.1.1 nobody here has that name"),
-                            sent -> assertThat(sent.fault()).isEmpty());
-            assertThat(server.mails.take().to()).containsExactly("ops@example.org");
+                            successfulDelivery -> assertThat(successfulDelivery.error()).isEmpty());
+            assertThat(server.mails.take().recipients()).containsExactly("ops@example.org");
         }
     }
 
     @Test
-    void thePasswordGoesOnlyToAServerThatIsTheRightOne() throws Exception {
-        SelfSignedCertificate.in(folder, "localhost", "127.0.0.1", Instant.now());
-        var secret = Files.writeString(folder.resolve("password"), "geheim\n");
-        try (var server = new FakeMailServer(Optional.of(context(true)))) {
+    void sendsPasswordOnlyOverTrustedTls() throws Exception {
+        SelfSignedCertificate.loadOrCreate(directory, "localhost", "127.0.0.1", Instant.now());
+        var passwordFile = Files.writeString(directory.resolve("password"), "geheim\n");
+        try (var server = new FakeMailServer(Optional.of(sslContext(true)))) {
             var account =
                     new MailAccount(
                             "localhost",
                             server.port(),
                             Tls.STARTTLS,
                             "belay",
-                            secret,
+                            passwordFile,
                             "belay@example.org",
                             List.of("ops@example.org"));
-            var lost = alert(false, "Lost", "");
+            var alert = alert(false, "Lost", "");
 
-            assertThat(mail(account).send(lost, "ops@example.org").fault()).contains("certif");
+            assertThat(mailer(account).send(alert, "ops@example.org").error()).contains("certif");
             assertThat(server.mails).isEmpty();
 
-            var trusted = context(false);
+            var clientContext = sslContext(false);
             assertThat(
-                            new AlertMail(account, "alpha", () -> "", () -> trusted, PATIENCE)
-                                    .send(lost, "ops@example.org")
-                                    .fault())
+                            new AlertMailer(account, "alpha", () -> "", () -> clientContext, TIMEOUT)
+                                    .send(alert, "ops@example.org")
+                                    .error())
                     .isEmpty();
             var mail = server.mails.take();
             assertThat(mail.isEncrypted()).isTrue();
-            assertThat(new String(Base64.getDecoder().decode(mail.login()), StandardCharsets.UTF_8))
+            assertThat(new String(Base64.getDecoder().decode(mail.credentials()), StandardCharsets.UTF_8))
                     .endsWith("\0belay\0geheim");
         }
-        try (var plain = new FakeMailServer(Optional.empty())) {
+        try (var plainServer = new FakeMailServer(Optional.empty())) {
             assertThat(
-                            mail(account(plain.port(), Tls.STARTTLS, "ops@example.org"))
+                            mailer(account(plainServer.port(), Tls.STARTTLS, "ops@example.org"))
                                     .send(alert(false, "Lost", ""), "ops@example.org")
-                                    .fault())
+                                    .error())
                     .contains("STARTTLS is required");
         }
     }
 
     /** For the server its certificate with the key, or for the client the trust in it. */
-    private SSLContext context(boolean isServer) throws IOException, GeneralSecurityException {
-        var store = KeyStore.getInstance("PKCS12");
-        try (var in = Files.newInputStream(folder.resolve("endpoint.p12"))) {
-            store.load(in, new char[0]);
+    private SSLContext sslContext(boolean isServer) throws IOException, GeneralSecurityException {
+        var keyStore = KeyStore.getInstance("PKCS12");
+        try (var in = Files.newInputStream(directory.resolve("endpoint.p12"))) {
+            keyStore.load(in, new char[0]);
         }
-        var keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-        keys.init(store, new char[0]);
-        var known = KeyStore.getInstance("PKCS12");
-        known.load(null, null);
-        known.setCertificateEntry("known", store.getCertificate("endpoint"));
-        var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-        trust.init(known);
+        var keyManagerFactory = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+        keyManagerFactory.init(keyStore, new char[0]);
+        var trustStore = KeyStore.getInstance("PKCS12");
+        trustStore.load(null, null);
+        trustStore.setCertificateEntry("known", keyStore.getCertificate("endpoint"));
+        var trustManagerFactory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+        trustManagerFactory.init(trustStore);
         var context = SSLContext.getInstance("TLS");
         context.init(
-                isServer ? keys.getKeyManagers() : null,
-                isServer ? null : trust.getTrustManagers(),
+                isServer ? keyManagerFactory.getKeyManagers() : null,
+                isServer ? null : trustManagerFactory.getTrustManagers(),
                 null);
         return context;
     }
 
     /** It says a little again and again, and never comes to an end. */
     @Test
-    void aServerThatHangsHoldsUpNoOtherWay() throws Exception {
+    void hungMailServerDoesNotBlockOtherTransports() throws Exception {
         try (var server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
             Thread.ofVirtual()
                     .start(() -> {
@@ -232,41 +232,41 @@ class AlertMailTest {
                             // The client has had enough.
                         }
                     });
-            var told = folder.resolve("told");
+            var commandOutput = directory.resolve("told");
             var account = account(server.getLocalPort(), Tls.OFF, "ops@example.org");
-            var ways =
+            var transports =
                     new AlertTransports(
-                            "cat >/dev/null; echo told >" + told,
+                            "cat >/dev/null; echo told >" + commandOutput,
                             Webhook.NONE,
-                            Optional.of(mail(account)));
+                            Optional.of(mailer(account)));
 
             // The fake cluster has a problem: one of its servers never joined.
             var minutes = new AtomicLong();
-            InstantSource fast = () -> Instant.EPOCH.plusSeconds(60 * minutes.incrementAndGet());
-            var keeper =
+            InstantSource fastClock = () -> Instant.EPOCH.plusSeconds(60 * minutes.incrementAndGet());
+            var service =
                     new AlertService(
-                            new FakeAdmin(),
+                            new FakeCluster(),
                             new ServerName("alpha"),
                             () -> true,
-                            fast.withZone(ZoneOffset.UTC),
-                            ways,
+                            fastClock.withZone(ZoneOffset.UTC),
+                            transports,
                             "",
-                            folder.resolve("no-data"));
-            keeper.tasks().forEach(PeriodicTask::start);
+                            directory.resolve("no-data"));
+            service.tasks().forEach(PeriodicTask::start);
             try {
-                await().atMost(PATIENCE).until(() -> Files.exists(told));
-                assertThat(keeper.undelivered()).contains("server/beta");
+                await().atMost(TIMEOUT).until(() -> Files.exists(commandOutput));
+                assertThat(service.undeliveredIds()).contains("server/beta");
             } finally {
-                keeper.tasks().forEach(PeriodicTask::close);
+                service.tasks().forEach(PeriodicTask::close);
             }
         }
     }
 
     @Test
-    void aServerThatNeverComesToAnEndIsGivenUp() throws Exception {
+    void timesOutOnEndlessServerReply() throws Exception {
         try (var server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
             var account = account(server.getLocalPort(), Tls.OFF, "ops@example.org");
-            var ended = new java.util.concurrent.CompletableFuture<String>();
+            var disconnected = new java.util.concurrent.CompletableFuture<String>();
             Thread.ofVirtual()
                     .start(() -> {
                         try (var client = server.accept()) {
@@ -276,12 +276,12 @@ class AlertMailTest {
                                 Thread.sleep(20);
                             }
                         } catch (IOException | InterruptedException e) {
-                            ended.complete(e.toString());
+                            disconnected.complete(e.toString());
                         }
                     });
 
             assertThat(
-                            new AlertMail(
+                            new AlertMailer(
                                             account,
                                             "alpha",
                                             () -> "",
@@ -290,16 +290,16 @@ class AlertMailTest {
                                             },
                                             Duration.ofSeconds(1))
                                     .send(alert(false, "Lost", ""), "ops@example.org")
-                                    .fault())
+                                    .error())
                     .contains("timed out", "1 s");
             // Its connection is closed, too.
-            await().atMost(PATIENCE).until(ended::isDone);
+            await().atMost(TIMEOUT).until(disconnected::isDone);
         }
     }
 
     /** Installed nodes have a small Java: what the library asks for has to be in it. */
     @Test
-    void theJavaOfThePackageHasAllThatMailNeeds() throws Exception {
+    void packagedRuntimeHasAllModulesNeededForMail() throws Exception {
         var modules =
                 Pattern.compile("(?m)^java_modules=(\\S+)$")
                         .matcher(Files.readString(Path.of("../deployment/package/package.sh")));
@@ -319,7 +319,7 @@ class AlertMailTest {
                                                     System.getProperty(
                                                             "surefire.test.class.path",
                                                             System.getProperty("java.class.path")),
-                                                    InSmallJava.class.getName(),
+                                                    MinimalRuntimeMain.class.getName(),
                                                     String.valueOf(server.port()))
                                             .toList())
                             .redirectErrorStream(true)
@@ -331,13 +331,13 @@ class AlertMailTest {
         }
     }
 
-    static final class InSmallJava {
-        private InSmallJava() {}
+    static final class MinimalRuntimeMain {
+        private MinimalRuntimeMain() {}
 
-        public static void main(String[] words) throws InterruptedException {
-            var account = account(Integer.parseInt(words[0]), Tls.OFF, "ops@example.org");
+        public static void main(String[] args) throws InterruptedException {
+            var account = account(Integer.parseInt(args[0]), Tls.OFF, "ops@example.org");
             System.out.println(
-                    mail(account).send(alert(false, "Büro", "Übung"), "ops@example.org"));
+                    mailer(account).send(alert(false, "Büro", "Übung"), "ops@example.org"));
         }
     }
 }

@@ -3,7 +3,7 @@ package dev.belay.feature.alert;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.alert.Alert;
-import dev.belay.decision.alert.Alert.Occasion;
+import dev.belay.decision.alert.Alert.Transition;
 import dev.belay.decision.status.Concern;
 import java.time.Duration;
 import java.time.Instant;
@@ -14,89 +14,89 @@ import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 
 class AlertOutboxTest {
-    private final List<String> sent = new ArrayList<>();
-    private Predicate<Alert> accepts = _ -> false;
-    private long now;
+    private final List<String> sentTitles = new ArrayList<>();
+    private Predicate<Alert> isAccepted = _ -> false;
+    private long nowNanos;
     private final AlertOutbox outbox =
             new AlertOutbox(
-                    new AlertTransports.Way(
+                    new AlertTransports.Destination(
                             "mail",
                             alert ->
-                                    accepts.test(alert) && sent.add(alert.title())
-                                            ? Delivery.sent("mail")
-                                            : Delivery.failed("mail", "421 busy")),
-                    () -> alert(Occasion.OPENED, "probe"),
-                    () -> now);
+                                    isAccepted.test(alert) && sentTitles.add(alert.title())
+                                            ? DeliveryResult.sent("mail")
+                                            : DeliveryResult.failed("mail", "421 busy")),
+                    () -> alert(Transition.OPENED, "probe"),
+                    () -> nowNanos);
 
-    private static Alert alert(Occasion occasion, String id) {
-        return new Alert(occasion, Concern.notice(id, Concern.Kind.VM, id, "", ""), Instant.EPOCH);
+    private static Alert alert(Transition transition, String id) {
+        return new Alert(transition, Concern.notice(id, Concern.Kind.VM, id, "", ""), Instant.EPOCH);
     }
 
-    private void minutes(int count) {
+    private void advanceMinutes(int count) {
         for (int minute = 0; minute < count; minute++) {
-            now += Duration.ofMinutes(1).toNanos();
-            outbox.work();
+            nowNanos += Duration.ofMinutes(1).toNanos();
+            outbox.sendDue();
         }
     }
 
     @Test
     void messagesArriveInOrderAfterAWeekOfFailures() {
-        outbox.add(alert(Occasion.OPENED, "a"));
-        minutes(7 * 24 * 60);
-        assertThat(outbox.failure()).contains(Delivery.failed("mail", "421 busy"));
-        outbox.add(alert(Occasion.RESOLVED, "a"));
-        outbox.retain(Set.of(), _ -> false);
-        accepts = _ -> true;
-        minutes(1);
-        assertThat(sent).containsExactly("a", "Resolved: a");
-        assertThat(outbox.failure()).isEmpty();
+        outbox.add(alert(Transition.OPENED, "a"));
+        advanceMinutes(7 * 24 * 60);
+        assertThat(outbox.lastFailure()).contains(DeliveryResult.failed("mail", "421 busy"));
+        outbox.add(alert(Transition.RESOLVED, "a"));
+        outbox.suppressOutdated(Set.of(), _ -> false);
+        isAccepted = _ -> true;
+        advanceMinutes(1);
+        assertThat(sentTitles).containsExactly("a", "Resolved: a");
+        assertThat(outbox.lastFailure()).isEmpty();
     }
 
     @Test
-    void staleMessagesAreDroppedAndARefusedOneBlocksNothing() {
+    void staleOrRefusedAlertDoesNotBlockLaterAlerts() {
         List.of("refused", "ended-elsewhere", "b")
-                .forEach(id -> outbox.add(alert(Occasion.OPENED, id)));
-        outbox.add(alert(Occasion.RESOLVED, "back"));
-        outbox.retain(Set.of("refused", "b", "back"), _ -> false);
-        accepts = alert -> !alert.title().equals("refused");
-        minutes(5);
-        assertThat(sent).containsExactly("b");
-        assertThat(outbox.pending()).containsExactly("refused");
+                .forEach(id -> outbox.add(alert(Transition.OPENED, id)));
+        outbox.add(alert(Transition.RESOLVED, "back"));
+        outbox.suppressOutdated(Set.of("refused", "b", "back"), _ -> false);
+        isAccepted = alert -> !alert.title().equals("refused");
+        advanceMinutes(5);
+        assertThat(sentTitles).containsExactly("b");
+        assertThat(outbox.pendingIds()).containsExactly("refused");
     }
 
     @Test
-    void aFailedTestIsAProblemUntilTheChannelWorks() {
-        outbox.test(alert(Occasion.OPENED, "test"));
-        assertThat(outbox.failure()).isPresent();
-        accepts = _ -> true;
-        minutes(5);
-        assertThat(sent).containsExactly("probe");
+    void probesTransportAfterTestAlertFails() {
+        outbox.test(alert(Transition.OPENED, "test"));
+        assertThat(outbox.lastFailure()).isPresent();
+        isAccepted = _ -> true;
+        advanceMinutes(5);
+        assertThat(sentTitles).containsExactly("probe");
     }
 
     @Test
-    void aResolutionWaitsOutABriefRelapseAndIsDroppedByALastingOne() {
-        accepts = _ -> true;
-        outbox.add(alert(Occasion.RESOLVED, "brief"));
-        outbox.add(alert(Occasion.RESOLVED, "lasting"));
-        outbox.retain(Set.of("brief", "lasting"), _ -> false);
-        minutes(1);
-        assertThat(sent).isEmpty();
+    void holdsResolutionWhileProblemRecursAndDropsItOnNewAlert() {
+        isAccepted = _ -> true;
+        outbox.add(alert(Transition.RESOLVED, "brief"));
+        outbox.add(alert(Transition.RESOLVED, "lasting"));
+        outbox.suppressOutdated(Set.of("brief", "lasting"), _ -> false);
+        advanceMinutes(1);
+        assertThat(sentTitles).isEmpty();
 
-        outbox.add(alert(Occasion.OPENED, "lasting"));
-        outbox.retain(Set.of("lasting"), _ -> false);
-        minutes(1);
-        outbox.retain(Set.of(), _ -> false);
-        minutes(1);
-        assertThat(sent).containsExactly("Resolved: brief", "lasting");
+        outbox.add(alert(Transition.OPENED, "lasting"));
+        outbox.suppressOutdated(Set.of("lasting"), _ -> false);
+        advanceMinutes(1);
+        outbox.suppressOutdated(Set.of(), _ -> false);
+        advanceMinutes(1);
+        assertThat(sentTitles).containsExactly("Resolved: brief", "lasting");
     }
 
     @Test
-    void aResolutionSurvivesAnotherProblemWithTheSameId() {
-        outbox.add(alert(Occasion.RESOLVED, "web"));
-        outbox.retain(Set.of("web"), _ -> true);
-        outbox.add(alert(Occasion.OPENED, "web"));
-        accepts = _ -> true;
-        minutes(1);
-        assertThat(sent).containsExactly("Resolved: web", "web");
+    void sendsResolutionEvenIfDifferentProblemReusesId() {
+        outbox.add(alert(Transition.RESOLVED, "web"));
+        outbox.suppressOutdated(Set.of("web"), _ -> true);
+        outbox.add(alert(Transition.OPENED, "web"));
+        isAccepted = _ -> true;
+        advanceMinutes(1);
+        assertThat(sentTitles).containsExactly("Resolved: web", "web");
     }
 }

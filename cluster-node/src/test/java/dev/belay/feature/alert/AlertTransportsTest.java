@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 class AlertTransportsTest {
     private static final Alert ALERT =
             new Alert(
-                    Alert.Occasion.OPENED,
+                    Alert.Transition.OPENED,
                     new Concern(
                             "server/alpha",
                             Concern.Kind.SERVER,
@@ -32,18 +32,18 @@ class AlertTransportsTest {
                     Instant.EPOCH);
 
     @Test
-    void aCommandGetsTheMessageAndNothingOfItIsRun(@TempDir Path folder) throws Exception {
-        var mail = folder.resolve("mail");
-        var ways =
+    void commandReceivesAlertWithoutShellExpansion(@TempDir Path directory) throws Exception {
+        var outputFile = directory.resolve("mail");
+        var transports =
                 new AlertTransports(
-                        "{ echo \"$BELAY_ALERT\"; printenv BELAY_ALERT_TEXT; cat; } > " + mail,
+                        "{ echo \"$BELAY_ALERT\"; printenv BELAY_ALERT_TEXT; cat; } > " + outputFile,
                         Webhook.NONE,
                         Optional.empty());
 
-        assertThat(ways.all().stream().map(way -> way.test(ALERT)))
-                .containsExactly(Delivery.sent("command"));
+        assertThat(transports.destinations().stream().map(transport -> transport.test(ALERT)))
+                .containsExactly(DeliveryResult.sent("command"));
 
-        assertThat(Files.readString(mail))
+        assertThat(Files.readString(outputFile))
                 .startsWith(
                         """
                         Server alpha is lost; $(touch /tmp/never)
@@ -55,21 +55,21 @@ class AlertTransportsTest {
     }
 
     @Test
-    void aCommandThatFailsSaysWhy() {
+    void failedCommandReportsStatusAndOutput() {
         assertThat(
                         new AlertTransports(
                                         "echo no mail server; exit 3",
                                         Webhook.NONE,
                                         Optional.empty())
-                                .all().stream().map(way -> way.test(ALERT)))
+                                .destinations().stream().map(transport -> transport.test(ALERT)))
                 .containsExactly(
-                        Delivery.failed("command", "exited with status 3. no mail server"));
+                        DeliveryResult.failed("command", "exited with status 3. no mail server"));
     }
 
     @Test
-    void deliveredAlertsSurviveARestart(@TempDir Path folder) {
-        new DeliveredAlerts(folder).write(List.of(ALERT));
+    void listOfDeliveredAlertsSurvivesRestart(@TempDir Path directory) {
+        new DeliveredAlerts(directory).write(List.of(ALERT));
         await().atMost(Duration.ofMinutes(1))
-                .until(new DeliveredAlerts(folder)::read, List.of(ALERT)::equals);
+                .until(new DeliveredAlerts(directory)::read, List.of(ALERT)::equals);
     }
 }

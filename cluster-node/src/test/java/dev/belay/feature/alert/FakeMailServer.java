@@ -20,9 +20,9 @@ import javax.net.ssl.SSLSocket;
  */
 final class FakeMailServer implements AutoCloseable {
     /**
-     * @param login as the client sent it; empty: without
+     * @param credentials as the client sent it; empty: without
      */
-    record Mail(boolean isEncrypted, String login, List<String> to, List<String> lines) {
+    record Mail(boolean isEncrypted, String credentials, List<String> recipients, List<String> lines) {
         String header(String name) {
             return lines.stream()
                     .takeWhile(line -> !line.isEmpty())
@@ -68,72 +68,72 @@ final class FakeMailServer implements AutoCloseable {
 
     private void serve(Socket client) {
         try (client) {
-            say(client, "220 mail.example.org");
-            talk(client, false);
+            sendLine(client, "220 mail.example.org");
+            handleCommands(client, false);
         } catch (IOException _) {
             // The client has gone.
         }
     }
 
-    private static void say(Socket client, String line) throws IOException {
+    private static void sendLine(Socket client, String line) throws IOException {
         client.getOutputStream().write((line + "\r\n").getBytes(StandardCharsets.US_ASCII));
     }
 
-    private void talk(Socket client, boolean isEncrypted) throws IOException {
+    private void handleCommands(Socket client, boolean isEncrypted) throws IOException {
         var reader =
                 new BufferedReader(
                         new InputStreamReader(client.getInputStream(), StandardCharsets.UTF_8));
-        var login = "";
-        var to = new ArrayList<String>();
+        var credentials = "";
+        var recipients = new ArrayList<String>();
         for (var line = reader.readLine(); line != null; line = reader.readLine()) {
             switch (line.split("[ :]", 2)[0]) {
                 case "EHLO" -> {
-                    say(client, "250-mail.example.org");
-                    say(
+                    sendLine(client, "250-mail.example.org");
+                    sendLine(
                             client,
                             tls.isPresent() && !isEncrypted ? "250 STARTTLS" : "250 AUTH PLAIN");
                 }
                 case "STARTTLS" -> {
-                    say(client, "220 go ahead");
-                    talk(encrypted(client), true);
+                    sendLine(client, "220 go ahead");
+                    handleCommands(upgradeToTls(client), true);
                     return;
                 }
                 case "AUTH" -> {
-                    login = line.substring("AUTH PLAIN ".length());
-                    say(client, "235 welcome");
+                    credentials = line.substring("AUTH PLAIN ".length());
+                    sendLine(client, "235 welcome");
                 }
                 case "RCPT" -> {
                     if (line.contains("<no-")) {
-                        say(client, "550 5.1.1 nobody here has that name");
+                        sendLine(client, "550 5.1.1 nobody here has that name");
                     } else {
-                        to.add(line.replaceAll(".*<|>.*", ""));
-                        say(client, "250 ok");
+                        recipients.add(line.replaceAll(".*<|>.*", ""));
+                        sendLine(client, "250 ok");
                     }
                 }
                 case "DATA" -> {
-                    say(client, "354 go on");
+                    sendLine(client, "354 go on");
                     var lines = new ArrayList<String>();
-                    for (var next = reader.readLine();
-                            next != null && !next.equals(".");
-                            next = reader.readLine()) {
-                        lines.add(next);
+                    for (var dataLine = reader.readLine();
+                            dataLine != null && !dataLine.equals(".");
+                            dataLine = reader.readLine()) {
+                        lines.add(dataLine);
                     }
-                    mails.add(new Mail(isEncrypted, login, List.copyOf(to), lines));
-                    say(client, "250 2.0.0 queued as 4711");
+                    mails.add(new Mail(isEncrypted, credentials, List.copyOf(recipients), lines));
+                    sendLine(client, "250 2.0.0 queued as 4711");
                 }
-                default -> say(client, "250 ok");
+                default -> sendLine(client, "250 ok");
             }
         }
     }
 
-    private Socket encrypted(Socket client) throws IOException {
-        var secure =
+    private Socket upgradeToTls(Socket client) throws IOException {
+        var tlsSocket =
                 (SSLSocket)
                         tls.orElseThrow()
                                 .getSocketFactory()
                                 .createSocket(client, null, client.getPort(), true);
-        secure.setUseClientMode(false);
-        return secure;
+        tlsSocket.setUseClientMode(false);
+        return tlsSocket;
     }
 
     @Override

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 class WebhookTest {
     private static final Alert ALERT =
             new Alert(
-                    Alert.Occasion.OPENED,
+                    Alert.Transition.OPENED,
                     Concern.notice(
                             "vm/web",
                             Concern.Kind.VM,
@@ -31,11 +31,11 @@ class WebhookTest {
 
     /** Only formats: nothing is sent. */
     private static JsonNode body(String url) throws IOException {
-        return new ObjectMapper().readTree(new Webhook(url, "auto").message(ALERT).body());
+        return new ObjectMapper().readTree(new Webhook(url, "auto").alertPayload(ALERT).body());
     }
 
     @Test
-    void eachServiceGetsItsFormatWithinItsLimits() throws IOException {
+    void payloadMatchesFormatAndSizeLimitOfEachService() throws IOException {
         assertThat(body("https://chat.example.org/discord.com/1").fieldNames())
                 .toIterable()
                 .contains("text", "over", "begun", "concern");
@@ -55,21 +55,21 @@ class WebhookTest {
         assertThat(teams.at("/attachments/0/content/type").asText()).isEqualTo("AdaptiveCard");
         assertThat(teams.at("/attachments/0/content/body/0/text").asText())
                 .isEqualTo("web is down");
-        var ntfy = new Webhook("https://push.example.org/belay", "ntfy").message(ALERT);
+        var ntfy = new Webhook("https://push.example.org/belay", "ntfy").alertPayload(ALERT);
         assertThat(ntfy.headers()).containsEntry("Title", "web is down");
         assertThat(ntfy.body().getBytes(StandardCharsets.UTF_8).length).isBetween(1000, 4096);
     }
 
     @Test
-    void uptimeKumaIsDownWhileAnAlertIsOpen() {
+    void reportsStatusDownToUptimeKumaWhileAlertIsOpen() {
         var kuma = new Webhook("http://kuma:3001/api/push/Ab1?status=up&msg=OK&ping=", "auto");
         assertThat(kuma.isMonitor()).isTrue();
-        assertThat(kuma.state(List.of(ALERT)).url()).endsWith("/Ab1?status=down&msg=web+is+down");
-        assertThat(kuma.state(List.of()).url()).endsWith("/Ab1?status=up&msg=OK");
+        assertThat(kuma.statusPayload(List.of(ALERT)).url()).endsWith("/Ab1?status=down&msg=web+is+down");
+        assertThat(kuma.statusPayload(List.of()).url()).endsWith("/Ab1?status=up&msg=OK");
     }
 
     @Test
-    void theLoginIsSentAndARefusalShowsTheAnswerWithoutSecrets() throws Exception {
+    void sendsCredentialsAndRedactsSecretsInErrorResponse() throws Exception {
         var headers = new CompletableFuture<Headers>();
         var server =
                 HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -93,7 +93,7 @@ class WebhookTest {
                                     + server.getAddress().getPort()
                                     + "/hook/0123456789ab",
                             "auto");
-            assertThat(WebhookClient.send(hook.message(ALERT)))
+            assertThat(WebhookClient.send(hook.alertPayload(ALERT)))
                     .endsWith("400: content is missing at /hook/…");
             assertThat(headers.get().getFirst("Authorization")).isEqualTo("Basic YWRhOnBAcytz");
             assertThat(headers.get().containsKey("Upgrade")).isFalse();

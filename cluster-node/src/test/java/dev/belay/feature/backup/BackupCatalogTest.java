@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.cluster.BackupOwner;
-import dev.belay.http.FakeAdmin;
+import dev.belay.http.FakeCluster;
 import dev.belay.model.ListedBackup;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
-import dev.belay.server.ServerDesk;
+import dev.belay.server.ServerQueryHandler;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -17,11 +17,11 @@ import org.junit.jupiter.api.Test;
 class BackupCatalogTest {
     private static final VmName WEB = new VmName("web");
 
-    private static ServerDesk.BackupsListed snapshot(String folder) {
-        return new ServerDesk.BackupsListed(
+    private static ServerQueryHandler.BackupsListed snapshot(String directory) {
+        return new ServerQueryHandler.BackupsListed(
                 List.of(
                         new ListedBackup(
-                                folder,
+                                directory,
                                 "2026-12-23T03:00:00Z",
                                 "snapshot",
                                 Optional.of("pre"),
@@ -31,8 +31,8 @@ class BackupCatalogTest {
     }
 
     @Test
-    void twoSnapshotsWithOneNameAreSelectedOnlyByDirectory() {
-        var admin = new FakeAdmin();
+    void requiresDirectoryWhenSnapshotNameIsAmbiguous() {
+        var cluster = new FakeCluster();
         var owner =
                 new BackupOwner(
                         VmSpec.of(WEB, 64),
@@ -41,19 +41,19 @@ class BackupCatalogTest {
                         List.of(),
                         Map.of(),
                         List.of());
-        var all =
-                new BackupCatalog(admin, admin)
+        var backups =
+                new BackupCatalog(cluster, cluster)
                         .merge(
                                 owner,
                                 Map.of(
-                                        FakeAdmin.ALPHA,
+                                        FakeCluster.ALPHA,
                                         snapshot("/s/web-1"),
-                                        FakeAdmin.BETA,
+                                        FakeCluster.BETA,
                                         snapshot("/s/web-2")));
 
-        assertThatThrownBy(() -> BackupCatalog.select(WEB, all, "pre"))
+        assertThatThrownBy(() -> BackupCatalog.select(WEB, backups, "pre"))
                 .hasMessageContaining("has 2 snapshots");
-        assertThat(BackupCatalog.select(WEB, all, "/s/web-2/").servers())
-                .containsExactly(FakeAdmin.BETA);
+        assertThat(BackupCatalog.select(WEB, backups, "/s/web-2/").servers())
+                .containsExactly(FakeCluster.BETA);
     }
 }

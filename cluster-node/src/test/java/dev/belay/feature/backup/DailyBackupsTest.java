@@ -4,17 +4,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.backup.BackupPlan;
-import dev.belay.decision.backup.BackupPlan.BackupTry;
-import dev.belay.decision.backup.BackupPlan.Daily;
+import dev.belay.decision.backup.BackupPlan.BackupAttempt;
+import dev.belay.decision.backup.BackupPlan.DailySchedule;
 import dev.belay.decision.backup.BackupPlanInput.PlanBackups;
 import dev.belay.decision.status.Concern;
-import dev.belay.decision.status.Status;
+import dev.belay.decision.status.HealthSummary;
 import dev.belay.entity.Reply;
 import dev.belay.feature.status.ClusterObserver;
-import dev.belay.http.FakeAdmin;
-import dev.belay.job.ProgressLines;
+import dev.belay.http.FakeCluster;
+import dev.belay.job.ProgressChannel;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.server.GuestStreams;
@@ -38,133 +38,133 @@ import org.junit.jupiter.api.Timeout;
 /** The journal's leader makes what is due, and the journal keeps what came of it. */
 @Timeout(120)
 class DailyBackupsTest {
-    private static final ActorTestKit KIT = ActorTestKit.create();
+    private static final ActorTestKit TEST_KIT = ActorTestKit.create();
     private static final VmName WEB = new VmName("web");
-    private static final Asked BY = new Asked(FakeAdmin.START, "root", "", "", "");
-    private static final String WHOLE =
+    private static final RequestAudited AUDIT_ENTRY = new RequestAudited(FakeCluster.START, "root", "", "", "");
+    private static final String SUCCESS_OUTPUT =
             "{\"done\":true,\"server\":\"alpha\",\"folder\":\"/backup/web-1\"}\n";
 
-    private final FakeAdmin admin = new FakeAdmin();
+    private final FakeCluster cluster = new FakeCluster();
     private final Instant now = Instant.now();
-    private final CompletableFuture<Void> brokenOff = new CompletableFuture<>();
+    private final CompletableFuture<Void> streamClosed = new CompletableFuture<>();
 
     @BeforeEach
-    void plan() {
-        assertThat(admin.request(WEB, new VmInput.Create(VmSpec.of(WEB, 64), true), BY))
+    void scheduleBackups() {
+        assertThat(cluster.request(WEB, new VmInput.Create(VmSpec.of(WEB, 64), true), AUDIT_ENTRY))
                 .isCompleted();
-        var daily = new Daily("/backup/", 7, 3, 0, "UTC");
+        var schedule = new DailySchedule("/backup/", 7, 3, 0, "UTC");
         assertThat(
-                        admin.request(
+                        cluster.request(
                                 Singletons.BACKUPS,
-                                new PlanBackups(WEB, Optional.of(daily)),
+                                new PlanBackups(WEB, Optional.of(schedule)),
                                 Optional.empty()))
                 .isCompleted();
-        admin.says = Optional.of(WHOLE);
+        cluster.guestOutput = Optional.of(SUCCESS_OUTPUT);
     }
 
     @AfterAll
     static void close() {
-        KIT.shutdownTestKit();
+        TEST_KIT.shutdownTestKit();
     }
 
-    private DailyBackups node(boolean leads, Instant at) {
-        return new DailyBackups(
-                admin,
-                admin,
-                admin::backUp,
-                () -> leads,
-                KIT.system(),
-                Clock.fixed(at, ZoneOffset.UTC));
+    private BackupScheduler scheduler(boolean isLeader, Instant time) {
+        return new BackupScheduler(
+                cluster,
+                cluster,
+                cluster::backUp,
+                () -> isLeader,
+                TEST_KIT.system(),
+                Clock.fixed(time, ZoneOffset.UTC));
     }
 
-    private BackupPlan web() {
-        return admin.state(Singletons.BACKUPS).of(WEB).orElseThrow();
+    private BackupPlan webPlan() {
+        return cluster.state(Singletons.BACKUPS).find(WEB).orElseThrow();
     }
 
     private List<Concern> concerns() {
-        return Status.of(ClusterObserver.by(admin)).concerns().stream()
+        return HealthSummary.of(ClusterObserver.observe(cluster)).concerns().stream()
                 .filter(concern -> concern.kind() == Concern.Kind.BACKUP)
                 .toList();
     }
 
     @Test
-    void onlyTheLeaderMakesOneAndNoSecondWhileItHasNotReadOfTheFirst() throws InterruptedException {
-        node(false, now).look();
-        assertThat(admin.backup).isEmpty();
+    void backupRunsOnlyOnLeaderAndOnlyOnceDespiteStaleState() throws InterruptedException {
+        scheduler(false, now).poll();
+        assertThat(cluster.lastBackup).isEmpty();
 
-        admin.backupPlansRead = Optional.of(admin.state(Singletons.BACKUPS));
-        var leader = node(true, now);
-        leader.look();
-        assertThat(admin.backup.orElseThrow().folder()).matches("/backup/web-\\d{8}-\\d{6}");
-        assertThat(admin.backup.orElseThrow().keep()).isEqualTo(7);
-        admin.backup = Optional.empty();
-        leader.look();
-        admin.backupPlansRead = Optional.empty();
-        leader.look();
-        node(true, now).look();
+        cluster.backupPlansOverride = Optional.of(cluster.state(Singletons.BACKUPS));
+        var leader = scheduler(true, now);
+        leader.poll();
+        assertThat(cluster.lastBackup.orElseThrow().directory()).matches("/backup/web-\\d{8}-\\d{6}");
+        assertThat(cluster.lastBackup.orElseThrow().keep()).isEqualTo(7);
+        cluster.lastBackup = Optional.empty();
+        leader.poll();
+        cluster.backupPlansOverride = Optional.empty();
+        leader.poll();
+        scheduler(true, now).poll();
 
-        assertThat(admin.backup).isEmpty();
-        assertThat(web().saved().flatMap(BackupTry::folder)).contains("/backup/web-1");
+        assertThat(cluster.lastBackup).isEmpty();
+        assertThat(webPlan().lastSuccess().flatMap(BackupAttempt::directory)).contains("/backup/web-1");
     }
 
     @Test
-    void aFailureNeedsSomebodyUntilTheNextOneIsWhole() throws InterruptedException {
-        admin.says = Optional.of("{\"done\":false,\"error\":\"No space left on device\"}\n");
-        node(true, now).look();
+    void reportsFailureUntilNextBackupSucceeds() throws InterruptedException {
+        cluster.guestOutput = Optional.of("{\"done\":false,\"error\":\"No space left on device\"}\n");
+        scheduler(true, now).poll();
         assertThat(concerns())
                 .singleElement()
                 .satisfies(concern -> {
-                    assertThat(concern.needsSomebody()).isTrue();
+                    assertThat(concern.needsAttention()).isTrue();
                     assertThat(concern.title()).contains("web", "failed");
-                    assertThat(concern.why()).startsWith("No space left on device.");
+                    assertThat(concern.explanation()).startsWith("No space left on device.");
                 });
 
-        admin.says = Optional.of(WHOLE);
-        node(true, now.plus(Duration.ofMinutes(5))).look();
+        cluster.guestOutput = Optional.of(SUCCESS_OUTPUT);
+        scheduler(true, now.plus(Duration.ofMinutes(5))).poll();
 
         assertThat(concerns()).isEmpty();
     }
 
     @Test
-    void aVmThatStaysOffIsNotTriedButMissed() throws InterruptedException {
-        node(true, now.minus(Duration.ofDays(2))).look();
-        assertThat(admin.request(WEB, new VmInput.Stop(true), BY)).isCompleted();
-        admin.backup = Optional.empty();
+    void stoppedVmIsSkippedAndReportedOverdue() throws InterruptedException {
+        scheduler(true, now.minus(Duration.ofDays(2))).poll();
+        assertThat(cluster.request(WEB, new VmInput.Stop(true), AUDIT_ENTRY)).isCompleted();
+        cluster.lastBackup = Optional.empty();
 
-        node(true, now).look();
+        scheduler(true, now).poll();
 
-        assertThat(admin.backup).isEmpty();
+        assertThat(cluster.lastBackup).isEmpty();
         assertThat(concerns())
                 .singleElement()
                 .satisfies(concern -> {
                     assertThat(concern.title()).contains("web", "overdue");
-                    assertThat(concern.why()).contains("not running");
+                    assertThat(concern.explanation()).contains("not running");
                 });
     }
 
     /** Follows a backup that says nothing, and waits until its server hears that nobody listens. */
-    private Optional<BackupTry> followSilent(Instant began, BooleanSupplier isWanted)
+    private Optional<BackupAttempt> monitorStalledBackup(Instant startedAt, BooleanSupplier shouldContinue)
             throws InterruptedException {
-        var silent =
+        var idleStreams =
                 new GuestStreams(
-                        Source.never(), Sink.<ByteString>onComplete(_ -> brokenOff.complete(null)));
-        var tried =
-                new BackupMonitor(KIT.system(), Clock.systemUTC(), began, isWanted)
-                        .follow(CompletableFuture.completedFuture(new Reply.Done<>(ProgressLines.decode(silent))));
-        assertThat(brokenOff).succeedsWithin(Duration.ofMinutes(1));
-        return tried;
+                        Source.never(), Sink.<ByteString>onComplete(_ -> streamClosed.complete(null)));
+        var attempt =
+                new BackupMonitor(TEST_KIT.system(), Clock.systemUTC(), startedAt, shouldContinue)
+                        .awaitResult(CompletableFuture.completedFuture(new Reply.Done<>(ProgressChannel.decode(idleStreams))));
+        assertThat(streamClosed).succeedsWithin(Duration.ofMinutes(1));
+        return attempt;
     }
 
     @Test
-    void oneThatGetsNoFurtherIsBrokenOffAndHasFailed() throws InterruptedException {
-        var tried = followSilent(now.minus(BackupMonitor.STANDS_STILL), () -> true).orElseThrow();
+    void stalledBackupIsAbortedAndRecordedAsFailed() throws InterruptedException {
+        var attempt = monitorStalledBackup(now.minus(BackupMonitor.STALL_TIMEOUT), () -> true).orElseThrow();
 
-        assertThat(tried.folder()).isEmpty();
-        assertThat(tried.remark()).contains("No progress");
+        assertThat(attempt.directory()).isEmpty();
+        assertThat(attempt.detail()).contains("No progress");
     }
 
     @Test
-    void oneThatIsNotWantedAnyMoreIsBrokenOffAndHasNotFailed() throws InterruptedException {
-        assertThat(followSilent(now, () -> false)).isEmpty();
+    void canceledBackupIsNotRecordedAsFailed() throws InterruptedException {
+        assertThat(monitorStalledBackup(now, () -> false)).isEmpty();
     }
 }

@@ -6,8 +6,8 @@ import dev.belay.cluster.BackupOwners;
 import dev.belay.cluster.ClusterVersion;
 import dev.belay.decision.VmInput;
 import dev.belay.http.Caller;
-import dev.belay.http.FakeAdmin;
-import dev.belay.job.Progress;
+import dev.belay.http.FakeCluster;
+import dev.belay.job.ProgressLine;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import org.apache.pekko.stream.javadsl.Source;
@@ -15,22 +15,22 @@ import org.junit.jupiter.api.Test;
 
 class SnapshotRecorderTest {
     private static final VmName WEB = new VmName("web");
-    private final FakeAdmin admin = new FakeAdmin();
-    private final BackupOwners owners = admin.history.owners();
+    private final FakeCluster cluster = new FakeCluster();
+    private final BackupOwners owners = cluster.backupHistory.owners();
 
     @Test
-    void aPendingSnapshotFailsOnceItsNodeHasRestarted() {
-        admin.version = ClusterVersion.NEWEST;
-        var create = new VmInput.Create(VmSpec.of(WEB, 64), false);
-        assertThat(admin.request(WEB, create, Caller.ROOT.asks(create))).isCompleted();
-        var recorder = new SnapshotRecorder(admin, admin, owners, FakeAdmin.ALPHA);
-        var _ = recorder.take(owners.of(WEB).orElseThrow(), "pre", () -> Source.<Progress>never());
+    void pendingSnapshotFailsAfterNodeRestart() {
+        cluster.version = ClusterVersion.NEWEST;
+        var createCommand = new VmInput.Create(VmSpec.of(WEB, 64), false);
+        assertThat(cluster.request(WEB, createCommand, Caller.ROOT.auditEvent(createCommand))).isCompleted();
+        var recorder = new SnapshotRecorder(cluster, cluster, owners, FakeCluster.ALPHA);
+        var _ = recorder.take(owners.findByName(WEB).orElseThrow(), "pre", () -> Source.<ProgressLine>never());
 
-        recorder.endAbandoned(true);
+        recorder.finalizeAbandoned(true);
         assertThat(owners.pendingSnapshots()).hasSize(1);
 
-        new SnapshotRecorder(admin, admin, owners, FakeAdmin.ALPHA).endAbandoned(false);
-        assertThat(owners.of(WEB).orElseThrow().snapshots().getFirst().error())
+        new SnapshotRecorder(cluster, cluster, owners, FakeCluster.ALPHA).finalizeAbandoned(false);
+        assertThat(owners.findByName(WEB).orElseThrow().snapshots().getFirst().error())
                 .contains("alpha", "restarted");
     }
 }

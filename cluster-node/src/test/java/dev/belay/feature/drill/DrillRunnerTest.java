@@ -7,7 +7,7 @@ import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.decision.drill.Drill;
 import dev.belay.entity.Reply;
-import dev.belay.http.FakeAdmin;
+import dev.belay.http.FakeCluster;
 import dev.belay.model.ServerName;
 import dev.belay.server.DrillActor;
 import dev.belay.server.DrillActor.Consent;
@@ -28,79 +28,79 @@ class DrillRunnerTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName GAMMA = new ServerName("gamma");
 
-    private final FakeAdmin admin = new FakeAdmin();
+    private final FakeCluster cluster = new FakeCluster();
     private final FakeServers servers = new FakeServers();
-    private boolean hasAgent;
-    private final DrillRunner drills =
+    private boolean hasFenceAgent;
+    private final DrillRunner runner =
             new DrillRunner(
-                    admin,
+                    cluster,
                     new NodeDirectory(
                             GAMMA,
                             List.of(new Node(GAMMA, Role.WITNESS, "127.0.0.1", 1, true, ""))),
                     servers,
-                    _ -> hasAgent,
+                    _ -> hasFenceAgent,
                     Clock.systemUTC());
 
     /** Says yes, unless told otherwise. */
-    static final class FakeServers implements DrillRunner.Servers {
-        final ActorTestKit kit = ActorTestKit.create();
-        final List<String> told = new CopyOnWriteArrayList<>();
+    static final class FakeServers implements DrillRunner.DrillActorGateway {
+        final ActorTestKit testKit = ActorTestKit.create();
+        final List<String> sentMessages = new CopyOnWriteArrayList<>();
         private Optional<String> refusal = Optional.empty();
 
         @Override
         public CompletionStage<Consent> ask(
-                ServerName server, Function<ActorRef<Consent>, DrillActor.Message> question) {
-            tell(server, question.apply(kit.<Consent>createTestProbe().ref()));
+                ServerName server, Function<ActorRef<Consent>, DrillActor.Message> requestFactory) {
+            tell(server, requestFactory.apply(testKit.<Consent>createTestProbe().ref()));
             return CompletableFuture.completedFuture(new Consent(refusal));
         }
 
         @Override
-        public void tell(ServerName server, DrillActor.Message order) {
-            told.add(server + " " + order.getClass().getSimpleName());
+        public void tell(ServerName server, DrillActor.Message message) {
+            sentMessages.add(server + " " + message.getClass().getSimpleName());
         }
     }
 
     @AfterEach
     void close() {
 
-        servers.kit.shutdownTestKit();
+        servers.testKit.shutdownTestKit();
     }
 
-    private String refusal(ServerName server, boolean mayBeOff) {
-        return drills.beginDrill(server, mayBeOff).toCompletableFuture().join()
-                        instanceof Reply.Refused<Drill>(var _, var why)
-                ? why
+    private String tryBeginDrill(ServerName server, boolean allowPowerOff) {
+        return runner.beginDrill(server, allowPowerOff).toCompletableFuture().join()
+                        instanceof Reply.Refused<Drill>(var _, var reason)
+                ? reason
                 : "";
     }
 
     @Test
-    void aServerGetsReadyBeforeItIsCutOff() {
-        assertThat(refusal(ALPHA, false)).isEmpty();
+    void preparesServerBeforeIsolatingIt() {
+        assertThat(tryBeginDrill(ALPHA, false)).isEmpty();
 
-        assertThat(servers.told).containsExactly("alpha " + DrillActor.GetReady.class.getSimpleName(), "alpha " + DrillActor.CutOff.class.getSimpleName());
-        assertThat(drills.lastDrill(ALPHA)).isPresent();
+        assertThat(servers.sentMessages).containsExactly("alpha " + DrillActor.Prepare.class.getSimpleName(), "alpha " + DrillActor.Isolate.class.getSimpleName());
+        assertThat(runner.lastDrill(ALPHA)).isPresent();
     }
 
     @Test
-    void whatIsRefusedIsNotCutOff() {
+    void doesNotIsolateServerThatRefuses() {
         servers.refusal = Optional.of("another drill goes on");
 
-        assertThat(refusal(ALPHA, false)).isEqualTo("another drill goes on");
-        assertThat(servers.told).containsExactly("alpha " + DrillActor.GetReady.class.getSimpleName());
-        assertThat(drills.lastDrill(ALPHA)).isEmpty();
+        assertThat(tryBeginDrill(ALPHA, false)).isEqualTo("another drill goes on");
+        assertThat(servers.sentMessages).containsExactly("alpha " + DrillActor.Prepare.class.getSimpleName());
+        assertThat(runner.lastDrill(ALPHA)).isEmpty();
     }
 
     @Test
-    void whoMayBeSwitchedOffForRealIsSaidFirst() {
-        hasAgent = true;
+    void requiresConfirmationWhenFenceAgentMayCutPower() {
+        hasFenceAgent = true;
 
-        assertThat(refusal(ALPHA, false)).contains("power off", "--switch-off");
-        assertThat(servers.told).isEmpty();
-        assertThat(refusal(ALPHA, true)).isEmpty();
+        assertThat(tryBeginDrill(ALPHA, false)).contains("power off", "--switch-off");
+        assertThat(servers.sentMessages).isEmpty();
+        assertThat(tryBeginDrill(ALPHA, true)).isEmpty();
     }
 
     @Test
-    void aNodeDoesNotWatchItself() {
-        assertThat(refusal(GAMMA, false)).contains("another node");
+    void refusesToIsolateLocalNode() {
+        assertThat(tryBeginDrill(GAMMA, false)).contains("another node");
     }
 }

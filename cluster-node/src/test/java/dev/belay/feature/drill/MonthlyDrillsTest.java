@@ -7,14 +7,14 @@ import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.drill.plan.DrillPlan;
-import dev.belay.decision.drill.plan.DrillPlan.Course;
+import dev.belay.decision.drill.plan.DrillPlan.Verdict;
 import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
 import dev.belay.decision.drill.plan.DrillPlanInput;
 import dev.belay.decision.status.Concern;
-import dev.belay.decision.status.Status;
+import dev.belay.decision.status.HealthSummary;
 import dev.belay.feature.drill.DrillRunnerTest.FakeServers;
 import dev.belay.feature.status.ClusterObserver;
-import dev.belay.http.FakeAdmin;
+import dev.belay.http.FakeCluster;
 import dev.belay.model.ServerName;
 import java.time.Clock;
 import java.time.Duration;
@@ -31,24 +31,24 @@ class MonthlyDrillsTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BETA = new ServerName("beta");
 
-    private final FakeAdmin admin = new FakeAdmin();
+    private final FakeCluster cluster = new FakeCluster();
     private final FakeServers servers = new FakeServers();
-    private boolean hasAgent;
-    private final DrillRunner drills =
+    private boolean hasFenceAgent;
+    private final DrillRunner runner =
             new DrillRunner(
-                    admin,
+                    cluster,
                     new NodeDirectory(
                             BETA, List.of(new Node(BETA, Role.SERVER, "127.0.0.1", 1, true, ""))),
                     servers,
-                    _ -> hasAgent,
+                    _ -> hasFenceAgent,
                     Clock.systemUTC());
 
     @BeforeEach
-    void planAtNoon() {
-        admin.betaAnswers = true;
-        admin.betaState = "up";
+    void scheduleAtNoon() {
+        cluster.isBetaReachable = true;
+        cluster.betaStatus = "up";
         assertThat(
-                        admin.request(
+                        cluster.request(
                                 Singletons.DRILLS,
                                 new DrillPlanInput.PlanDrills(
                                         Optional.of(new TimeOfDay(12, 0, "UTC", false))),
@@ -59,45 +59,45 @@ class MonthlyDrillsTest {
     @AfterEach
     void close() {
 
-        servers.kit.shutdownTestKit();
+        servers.testKit.shutdownTestKit();
     }
 
     /** As a node that has just started does. */
-    private void look(Instant now) throws InterruptedException {
-        admin.drillsAt = now;
-        new MonthlyDrills(admin, admin, () -> false, BETA, drills, Clock.fixed(now, ZoneOffset.UTC))
-                .look();
+    private void pollAt(Instant now) throws InterruptedException {
+        cluster.drillRequestTime = now;
+        new DrillScheduler(cluster, cluster, () -> false, BETA, runner, Clock.fixed(now, ZoneOffset.UTC))
+                .poll();
     }
 
     @Test
-    void aDrillBeginsOnceAlsoIfAnotherNodeGoesOn() throws InterruptedException {
-        look(FakeAdmin.START.minusSeconds(1));
-        assertThat(servers.told).isEmpty();
+    void drillStartsOnlyOnceAcrossSchedulerRestarts() throws InterruptedException {
+        pollAt(FakeCluster.START.minusSeconds(1));
+        assertThat(servers.sentMessages).isEmpty();
 
-        look(FakeAdmin.START);
-        look(FakeAdmin.START.plusSeconds(1));
+        pollAt(FakeCluster.START);
+        pollAt(FakeCluster.START.plusSeconds(1));
 
-        assertThat(servers.told).containsOnlyOnce("alpha CutOff");
-        assertThat(admin.state(Singletons.DRILLS).of(ALPHA))
-                .map(DrillPlan.Held::course)
-                .contains(Course.UNKNOWN);
+        assertThat(servers.sentMessages).containsOnlyOnce("alpha CutOff");
+        assertThat(cluster.state(Singletons.DRILLS).lastDrillOf(ALPHA))
+                .map(DrillPlan.LastDrill::verdict)
+                .contains(Verdict.UNKNOWN);
     }
 
     @Test
-    void whatStandsAgainstItIsToldIfItIsNotOverSoon() throws InterruptedException {
-        hasAgent = true;
+    void reportsRefusalOnlyWhenItPersists() throws InterruptedException {
+        hasFenceAgent = true;
 
-        look(FakeAdmin.START);
-        assertThat(admin.state(Singletons.DRILLS).last()).isEmpty();
-        look(FakeAdmin.START.plus(Duration.ofMinutes(50)));
+        pollAt(FakeCluster.START);
+        assertThat(cluster.state(Singletons.DRILLS).lastDrills()).isEmpty();
+        pollAt(FakeCluster.START.plus(Duration.ofMinutes(50)));
 
-        assertThat(servers.told).isEmpty();
-        assertThat(admin.state(Singletons.DRILLS).of(ALPHA))
-                .map(DrillPlan.Held::course)
-                .contains(Course.REFUSED);
-        assertThat(Status.of(ClusterObserver.by(admin)).concerns())
+        assertThat(servers.sentMessages).isEmpty();
+        assertThat(cluster.state(Singletons.DRILLS).lastDrillOf(ALPHA))
+                .map(DrillPlan.LastDrill::verdict)
+                .contains(Verdict.REFUSED);
+        assertThat(HealthSummary.of(ClusterObserver.observe(cluster)).concerns())
                 .filteredOn(concern -> concern.kind() == Concern.Kind.DRILL)
                 .singleElement()
-                .satisfies(concern -> assertThat(concern.why()).contains("--switch-off"));
+                .satisfies(concern -> assertThat(concern.explanation()).contains("--switch-off"));
     }
 }

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.encryption.Encryption.NodeKey;
+import dev.belay.decision.encryption.EncryptionState.NodeKey;
 import dev.belay.decision.encryption.EncryptionInput;
-import dev.belay.http.FakeAdmin;
+import dev.belay.http.FakeCluster;
 import dev.belay.http.TestNode;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
@@ -26,14 +26,14 @@ class EncryptionApiTest {
     }
 
     @Test
-    void itBeginsAndEndsAndEachNodeTellsHowFarItIs() {
+    void enablesAndDisablesEncryptionAndReportsNodeProgress() {
         assertThat(node.get(PATH).body().path("wanted").asBoolean(true)).isFalse();
         assertThat(node.post(PATH).body().path("wanted").asBoolean()).isTrue();
-        var told = new NodeKey(FakeAdmin.ALPHA, "10.0.0.11", KEY, true, false);
+        var nodeKey = new NodeKey(FakeCluster.ALPHA, "10.0.0.11", KEY, true, false);
         assertThat(
-                        node.admin.request(
+                        node.cluster.request(
                                 Singletons.ENCRYPTION,
-                                new EncryptionInput.Tell(told),
+                                new EncryptionInput.PublishKey(nodeKey),
                                 Optional.empty()))
                 .isCompleted();
 
@@ -42,7 +42,7 @@ class EncryptionApiTest {
                 .contains(
                         "{\"name\":\"alpha\",\"reachable\":true,\"key\":\"%s\",\"encrypted\":true,\"closed\":false}"
                                 .formatted(KEY));
-        assertThat(nodes.valueStream().filter(other -> other.path("key").isNull()))
+        assertThat(nodes.valueStream().filter(entry -> entry.path("key").isNull()))
                 .as("those that have told none")
                 .hasSize(nodes.size() - 1);
         assertThat(node.send("DELETE", PATH, "", "").body().path("wanted").asBoolean(true))
@@ -50,28 +50,28 @@ class EncryptionApiTest {
     }
 
     @Test
-    void aKeyIsRenewedOnlyWhileAllNodesCanGetToKnowIt() {
-        var told = new NodeKey(FakeAdmin.ALPHA, "10.0.0.11", KEY, true, false);
+    void renewsKeyOnlyWhileAllNodesAreReachable() {
+        var nodeKey = new NodeKey(FakeCluster.ALPHA, "10.0.0.11", KEY, true, false);
         assertThat(
-                        node.admin.request(
+                        node.cluster.request(
                                 Singletons.ENCRYPTION,
-                                new EncryptionInput.Tell(told),
+                                new EncryptionInput.PublishKey(nodeKey),
                                 Optional.empty()))
                 .isCompleted();
 
         assertProblem(node.post("/api/v1/servers/nobody/new-key"), 404, "server-not-found");
         assertProblem(
                 node.post("/api/v1/servers/alpha/new-key"), 409, "conflict", "unreachable: beta");
-        assertThat(node.admin.state(Singletons.ENCRYPTION).renewals()).isEmpty();
+        assertThat(node.cluster.state(Singletons.ENCRYPTION).pendingRenewals()).isEmpty();
 
-        node.admin.betaAnswers = true;
+        node.cluster.isBetaReachable = true;
         assertThat(node.post("/api/v1/servers/alpha/new-key").status()).isEqualTo(200);
-        assertThat(node.admin.state(Singletons.ENCRYPTION).renewals())
-                .containsExactly(FakeAdmin.ALPHA);
+        assertThat(node.cluster.state(Singletons.ENCRYPTION).pendingRenewals())
+                .containsExactly(FakeCluster.ALPHA);
     }
 
     @Test
-    void onlyANodeThatIsOffCanHaveLostItsKey() {
+    void lostKeyParameterRequiresUnreachableNode() {
         assertProblem(
                 node.send("DELETE", PATH + "?lostKey=alpha", "", ""),
                 409,
@@ -79,7 +79,7 @@ class EncryptionApiTest {
                 "alpha is reachable");
         assertProblem(
                 node.send("DELETE", PATH + "?lostKey=nobody", "", ""), 404, "server-not-found");
-        node.admin.alphaAnswers = false;
+        node.cluster.isAlphaReachable = false;
 
         assertThat(node.send("DELETE", PATH + "?lostKey=alpha", "", "").status()).isEqualTo(200);
     }

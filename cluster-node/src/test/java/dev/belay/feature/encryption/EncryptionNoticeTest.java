@@ -2,26 +2,26 @@ package dev.belay.feature.encryption;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.encryption.EncryptionState;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class EncryptionNoticeTest {
     @Test
-    void anUnencryptedClusterIsToldWhatItExposesWithoutAnAlert() {
-        var notice = EncryptionNotice.of(Encryption.NEW).getFirst();
+    void unencryptedClusterGetsNoticeButNoAlert() {
+        var notice = EncryptionNotice.of(EncryptionState.INITIAL).getFirst();
 
-        assertThat(notice.why()).contains("VM disks", "control the cluster");
-        assertThat(notice.todo()).contains("belay cluster encrypt");
-        assertThat(notice.needsSomebody()).isFalse();
+        assertThat(notice.explanation()).contains("VM disks", "control the cluster");
+        assertThat(notice.remedy()).contains("belay cluster encrypt");
+        assertThat(notice.needsAttention()).isFalse();
     }
 
     @Test
-    void theNoticeStaysUntilThePortsAreClosed() {
-        var begun = new Encryption(1, true, false, List.of(), List.of());
-        var complete = new Encryption(2, true, true, List.of(), List.of());
+    void noticeRemainsUntilPlaintextPortsAreClosed() {
+        var partialState = new EncryptionState(1, true, false, List.of(), List.of());
+        var completeState = new EncryptionState(2, true, true, List.of(), List.of());
 
-        assertThat(EncryptionNotice.of(begun).getFirst().title()).contains("incomplete");
-        assertThat(EncryptionNotice.of(complete)).isEmpty();
+        assertThat(EncryptionNotice.of(partialState).getFirst().title()).contains("incomplete");
+        assertThat(EncryptionNotice.of(completeState)).isEmpty();
     }
 }

@@ -8,38 +8,38 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class RemovedPeersTest {
-    private static final Set<ServerName> ALPHA = Set.of(new ServerName("alpha"));
-    private static final int LONG = 1000;
+    private static final Set<ServerName> REMOVED_NODES = Set.of(new ServerName("alpha"));
+    private static final int MANY_POLLS = 1000;
 
-    private final RemovedPeers farewells = new RemovedPeers();
+    private final RemovedPeers removedPeers = new RemovedPeers();
 
-    private Set<ServerName> heardAfter(int looks, Optional<Set<String>> voters) {
-        var heard = ALPHA;
-        for (int i = 0; i < looks; i++) {
-            heard = farewells.look(ALPHA, () -> voters);
+    private Set<ServerName> retainedPeersAfter(int polls, Optional<Set<String>> voters) {
+        var retainedPeers = REMOVED_NODES;
+        for (int i = 0; i < polls; i++) {
+            retainedPeers = removedPeers.poll(REMOVED_NODES, () -> voters);
         }
-        return heard;
+        return retainedPeers;
     }
 
     /** Whoever voted alone hands the journal over, and needs the next voter's answer for that. */
     @Test
-    void aRemovedNodeIsHeardForAsLongAsItsVoteCounts() {
-        assertThat(heardAfter(LONG, Optional.of(Set.of("alpha", "bravo")))).isEqualTo(ALPHA);
-        assertThat(heardAfter(LONG, Optional.empty())).as("nobody knows").isEqualTo(ALPHA);
+    void retainsRemovedNodeWhileItIsStillVoter() {
+        assertThat(retainedPeersAfter(MANY_POLLS, Optional.of(Set.of("alpha", "bravo")))).isEqualTo(REMOVED_NODES);
+        assertThat(retainedPeersAfter(MANY_POLLS, Optional.empty())).as("nobody knows").isEqualTo(REMOVED_NODES);
     }
 
     @Test
-    void itHearsThatItIsOutBeforeNobodyHearsItAnyMore() {
-        var without = Optional.of(Set.of("bravo"));
+    void retainsRemovedNodeForGracePeriod() {
+        var votersWithoutAlpha = Optional.of(Set.of("bravo"));
 
-        assertThat(heardAfter(5, without)).isEqualTo(ALPHA);
-        assertThat(heardAfter(LONG, without)).isEmpty();
+        assertThat(retainedPeersAfter(5, votersWithoutAlpha)).isEqualTo(REMOVED_NODES);
+        assertThat(retainedPeersAfter(MANY_POLLS, votersWithoutAlpha)).isEmpty();
     }
 
     @Test
-    void nobodyIsAskedForVotersWhileNobodyLeaves() {
+    void doesNotQueryVotersWhenNoNodeWasRemoved() {
         assertThat(
-                        farewells.look(
+                        removedPeers.poll(
                                 Set.of(),
                                 () -> {
                                     throw new AssertionError("somebody was asked");

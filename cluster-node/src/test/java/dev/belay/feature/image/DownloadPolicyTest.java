@@ -18,9 +18,9 @@ class DownloadPolicyTest {
     private final DownloadPolicy policy =
             new DownloadPolicy(
                     List.of(InetAddress.ofLiteral("10.0.0.11"), InetAddress.ofLiteral("fd00::11")),
-                    List.of(at("192.0.2.1", 8443)));
+                    List.of(socketAddress("192.0.2.1", 8443)));
 
-    private static InetSocketAddress at(String address, int port) {
+    private static InetSocketAddress socketAddress(String address, int port) {
         return new InetSocketAddress(InetAddress.ofLiteral(address), port);
     }
 
@@ -48,7 +48,7 @@ class DownloadPolicyTest {
     })
     void localAddressesAreRefusedOnEveryPort(String address, String kind) {
         for (int port : List.of(80, 7350, 40_000)) {
-            assertThat(policy.refusal(at(address, port)).orElseThrow()).contains(kind);
+            assertThat(policy.forbiddenAddressKind(socketAddress(address, port)).orElseThrow()).contains(kind);
         }
     }
 
@@ -63,25 +63,25 @@ class DownloadPolicyTest {
                 "64:ff9b::203.0.113.7"
             })
     void otherPrivateAndPublicAddressesAreAllowed(String address) {
-        assertThat(policy.refusal(at(address, 80))).isEmpty();
+        assertThat(policy.forbiddenAddressKind(socketAddress(address, 80))).isEmpty();
     }
 
     @Test
-    void aProxyIsRefusedOnlyOnThePortOfTheApi() {
-        assertThat(policy.refusal(at("192.0.2.1", 8443))).isPresent();
-        assertThat(policy.refusal(at("192.0.2.1", 443))).isEmpty();
+    void refusesAdvertisedApiAddressOnlyOnApiPort() {
+        assertThat(policy.forbiddenAddressKind(socketAddress("192.0.2.1", 8443))).isPresent();
+        assertThat(policy.forbiddenAddressKind(socketAddress("192.0.2.1", 443))).isEmpty();
     }
 
     /** Unlike a literal, an AAAA record can yield a mapped address that stays in IPv6 form. */
     @Test
-    void aMappedAddressFromDnsCountsAsIpv4() throws IOException {
+    void treatsMappedAddressFromDnsAsIpv4() throws IOException {
         var mapped =
                 Inet6Address.getByAddress(
                         "images.test",
                         HexFormat.of().parseHex("00000000000000000000ffff0a00000b"),
                         0);
 
-        assertThat(policy.refusal(new InetSocketAddress(mapped, 80)).orElseThrow())
+        assertThat(policy.forbiddenAddressKind(new InetSocketAddress(mapped, 80)).orElseThrow())
                 .contains("node");
     }
 }

@@ -9,7 +9,7 @@ import com.sun.net.httpserver.HttpsServer;
 import dev.belay.admin.NodeInfo;
 import dev.belay.model.ServerName;
 import dev.belay.tls.SelfSignedCertificate;
-import dev.belay.tls.Trust;
+import dev.belay.tls.ClientTls;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -42,7 +42,7 @@ class ImageDownloadTest {
     private final List<HttpServer> servers = new ArrayList<>();
     private final Path directory;
     private final ImageDownload download;
-    private volatile String location = "";
+    private volatile String redirectTarget = "";
 
     ImageDownloadTest(@TempDir Path directory) {
         this.directory = directory;
@@ -50,7 +50,7 @@ class ImageDownloadTest {
                 new ImageDownload(
                         new PinnedHttpClient(
                                 Materializer.matFromSystem(SYSTEM),
-                                () -> Trust.in(Optional.of(directory.resolve("endpoint.pem")))),
+                                () -> ClientTls.fromCaFile(Optional.of(directory.resolve("endpoint.pem")))),
                         host -> {
                             lookups.add(host);
                             return new InetAddress[] {LOOPBACK};
@@ -78,7 +78,7 @@ class ImageDownloadTest {
                         requests.add(
                                 exchange.getRequestHeaders().getFirst("Host")
                                         + exchange.getRequestURI());
-                        exchange.getResponseHeaders().add("Location", location);
+                        exchange.getResponseHeaders().add("Location", redirectTarget);
                         exchange.sendResponseHeaders(
                                 exchange.getRequestURI().getPath().equals("/moved") ? 302 : 200, 0);
                         exchange.getResponseBody().write("image".getBytes(StandardCharsets.UTF_8));
@@ -96,7 +96,7 @@ class ImageDownloadTest {
     }
 
     @Test
-    void aNameThatResolvesToLoopbackGetsNoRequest() throws IOException {
+    void sendsNoRequestToHostThatResolvesToLoopback() throws IOException {
         var host = serve(HttpServer.create());
 
         assertThatThrownBy(() -> fetch("http://" + host, false))
@@ -105,7 +105,7 @@ class ImageDownloadTest {
     }
 
     @Test
-    void theConnectionUsesTheCheckedAddressWithoutASecondLookup() throws Exception {
+    void connectsToCheckedAddressWithoutSecondLookup() throws Exception {
         var host = serve(HttpServer.create());
 
         assertThat(fetch("http://" + host, true)).isEqualTo("image");
@@ -114,9 +114,9 @@ class ImageDownloadTest {
     }
 
     @Test
-    void aRedirectIsCheckedAgain() throws IOException {
+    void checksRedirectTarget() throws IOException {
         var host = serve(HttpServer.create());
-        location = "http://" + serve(HttpServer.create());
+        redirectTarget = "http://" + serve(HttpServer.create());
 
         assertThatThrownBy(() -> fetch("http://" + host + "/moved", true))
                 .hasMessageContainingAll("redirects to 127.0.0.1", "loopback");
@@ -124,24 +124,24 @@ class ImageDownloadTest {
     }
 
     @Test
-    void aSignedUrlKeepsItsEncoding() throws Exception {
+    void preservesEncodingOfSignedUrl() throws Exception {
         var host = serve(HttpServer.create());
-        location = "/a%2Bb%7e%3D?signature=x%2Fy%3D+z";
+        redirectTarget = "/a%2Bb%7e%3D?signature=x%2Fy%3D+z";
 
         assertThat(fetch("http://" + host + "/moved", true)).isEqualTo("image");
-        assertThat(requests).containsExactly(host + "/moved", host + location);
+        assertThat(requests).containsExactly(host + "/moved", host + redirectTarget);
     }
 
     @Test
-    void httpsVerifiesTheHostNameAndIsNotDowngraded() throws Exception {
+    void httpsVerifiesHostNameAndRefusesRedirectToHttp() throws Exception {
         var server = HttpsServer.create();
         server.setHttpsConfigurator(
                 new HttpsConfigurator(
-                        SelfSignedCertificate.in(
+                        SelfSignedCertificate.loadOrCreate(
                                         directory, "images.test", "127.0.0.1", Instant.now())
-                                .tls()));
+                                .sslContext()));
         var host = serve(server);
-        location = "http://" + host;
+        redirectTarget = "http://" + host;
 
         assertThat(fetch("https://" + host, true)).isEqualTo("image");
         assertThatThrownBy(() -> fetch("https://other." + host, true))
@@ -151,7 +151,7 @@ class ImageDownloadTest {
     }
 
     @Test
-    void thePolicyKnowsThisMachineAndTheOtherNodes() throws IOException {
+    void policyBlocksAddressesOfThisMachineAndOtherNodes() throws IOException {
         var beta =
                 new NodeInfo(
                         new ServerName("beta"),
@@ -175,8 +175,8 @@ class ImageDownloadTest {
                                 List.of(beta))
                         .policy();
 
-        assertThat(policy.nodes()).contains(LOOPBACK, InetAddress.ofLiteral("192.0.2.2"));
-        assertThat(policy.apis())
+        assertThat(policy.nodeAddresses()).contains(LOOPBACK, InetAddress.ofLiteral("192.0.2.2"));
+        assertThat(policy.apiEndpoints())
                 .containsExactly(new InetSocketAddress(InetAddress.ofLiteral("192.0.2.9"), 443));
     }
 }

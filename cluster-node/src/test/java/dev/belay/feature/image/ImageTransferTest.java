@@ -34,23 +34,23 @@ class ImageTransferTest {
     private static final String PATH = "/api/v1/images";
     private static final String CONTENT = "0123456789".repeat(1_000_000);
 
-    private final AtomicLong free = new AtomicLong(1L << 40);
-    private final List<Long> added = new CopyOnWriteArrayList<>();
-    private final Path uploads;
+    private final AtomicLong freeBytes = new AtomicLong(1L << 40);
+    private final List<Long> addedSizes = new CopyOnWriteArrayList<>();
+    private final Path uploadDirectory;
     private final TestNode node;
-    private final HttpServer web;
+    private final HttpServer webServer;
 
     ImageTransferTest(@TempDir Path directory) throws IOException {
-        uploads = directory.resolve("uploads");
+        uploadDirectory = directory.resolve("uploads");
         node =
-                new TestNode(admin -> {
-                    admin.transfers = Optional.of(new ImageTransfer(uploads, _ -> free.get()));
-                    admin.adding = file -> added.add(Path.of(file).toFile().length());
+                new TestNode(cluster -> {
+                    cluster.imageTransfer = Optional.of(new ImageTransfer(uploadDirectory, _ -> freeBytes.get()));
+                    cluster.onImageAdded = file -> addedSizes.add(Path.of(file).toFile().length());
                 });
-        web = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        webServer = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
         Map.of("/moved", "/whole", "/loop", "/loop", "/file", directory.toUri().toString())
                 .forEach((path, to) ->
-                        web.createContext(
+                        webServer.createContext(
                                 path,
                                 exchange -> {
                                     exchange.getResponseHeaders().add("Location", to);
@@ -58,28 +58,28 @@ class ImageTransferTest {
                                     exchange.close();
                                 }));
         Map.of("/whole", 0, "/short", 1)
-                .forEach((path, missing) ->
-                        web.createContext(
+                .forEach((path, missingBytes) ->
+                        webServer.createContext(
                                 path,
                                 exchange -> {
-                                    exchange.sendResponseHeaders(200, CONTENT.length() + missing);
+                                    exchange.sendResponseHeaders(200, CONTENT.length() + missingBytes);
                                     exchange.getResponseBody()
                                             .write(CONTENT.getBytes(StandardCharsets.UTF_8));
                                     exchange.close();
                                 }));
-        web.start();
+        webServer.start();
     }
 
     @AfterEach
-    void nothingIsLeft() {
+    void closeAndAssertNoTemporaryFiles() {
         try (node) {
-            web.stop(0);
-            await().atMost(Duration.ofMinutes(1)).until(() -> temporaryFiles() == 0);
+            webServer.stop(0);
+            await().atMost(Duration.ofMinutes(1)).until(() -> temporaryFileCount() == 0);
         }
     }
 
-    private int temporaryFiles() {
-        return Optional.ofNullable(uploads.toFile().list()).map(names -> names.length).orElse(0);
+    private int temporaryFileCount() {
+        return Optional.ofNullable(uploadDirectory.toFile().list()).map(names -> names.length).orElse(0);
     }
 
     private String download(String path) {
@@ -87,7 +87,7 @@ class ImageTransferTest {
                         "PUT",
                         PATH
                                 + "/a?allowLocal=true&url=http://127.0.0.1:"
-                                + web.getAddress().getPort()
+                                + webServer.getAddress().getPort()
                                 + path,
                         "",
                         "")
@@ -96,40 +96,40 @@ class ImageTransferTest {
     }
 
     @Test
-    void anUploadMayBeLargerThanOtherBodies() {
+    void uploadMayExceedRequestBodyLimit() {
         assertThat(
                         node.send("POST", PATH + "/a/upload", "application/octet-stream", CONTENT)
                                 .raw()
                                 .body())
                 .contains("\"done\":true");
-        assertThat(added).containsExactly((long) CONTENT.length());
+        assertThat(addedSizes).containsExactly((long) CONTENT.length());
         assertThat(node.get("/api/v1/tasks").body().at("/0/state").asText()).isEqualTo("DONE");
     }
 
     @Test
-    void brokenUploadsAddNothingAndFreeTheirSlots() throws IOException {
-        for (int k = 0; k < 5; k++) {
+    void abortedUploadAddsNoImageAndDoesNotBlockLaterUploads() throws IOException {
+        for (int i = 0; i < 5; i++) {
             try (var socket = new Socket("127.0.0.1", node.port())) {
                 socket.getOutputStream()
                         .write(
                                 ("POST "
                                                 + PATH
                                                 + "/a/upload HTTP/1.1\r\nHost: 127.0.0.1\r\n"
-                                                + (k % 2 == 0
+                                                + (i % 2 == 0
                                                         ? "Content-Length: 999999"
                                                         : "Transfer-Encoding: chunked")
                                                 + "\r\n\r\n4\r\nhalf\r\n")
                                         .getBytes(StandardCharsets.UTF_8));
-                await().atMost(Duration.ofMinutes(1)).until(() -> temporaryFiles() == 1);
+                await().atMost(Duration.ofMinutes(1)).until(() -> temporaryFileCount() == 1);
             }
-            await().atMost(Duration.ofMinutes(1)).until(() -> temporaryFiles() == 0);
+            await().atMost(Duration.ofMinutes(1)).until(() -> temporaryFileCount() == 0);
         }
-        assertThat(added).isEmpty();
+        assertThat(addedSizes).isEmpty();
     }
 
     @Test
-    void aFullDiskIsRefused() {
-        free.set(100 << 20);
+    void refusesTransferWhenDiskIsFull() {
+        freeBytes.set(100 << 20);
 
         assertThat(
                         node.send("POST", PATH + "/a/upload", "application/octet-stream", "small")
@@ -138,69 +138,69 @@ class ImageTransferTest {
                                 .asText())
                 .contains("only 100 MiB are free");
         assertThat(download("/whole")).contains("only 100 MiB are free");
-        assertThat(added).isEmpty();
+        assertThat(addedSizes).isEmpty();
     }
 
     @Test
-    void onlyACompleteDownloadByHttpIsAdded() {
+    void addsImageOnlyIfDownloadCompletes() {
         assertThat(download("/missing")).contains("status 404");
         assertThat(download("/loop")).contains("more than 5 times");
         assertThat(download("/file")).contains("not HTTP or HTTPS");
         assertThat(download("/short")).contains("Cannot download", "truncated");
-        assertThat(node.send("PUT", PATH + "/a?url=" + uploads.toUri(), "", "").status())
+        assertThat(node.send("PUT", PATH + "/a?url=" + uploadDirectory.toUri(), "", "").status())
                 .isEqualTo(400);
-        assertThat(added).isEmpty();
+        assertThat(addedSizes).isEmpty();
 
         assertThat(download("/moved")).contains("\"done\":true");
-        assertThat(added).containsExactly((long) CONTENT.length());
+        assertThat(addedSizes).containsExactly((long) CONTENT.length());
     }
 
     private String addWithCli(String arguments) {
         var output = new StringWriter();
         var writer = new PrintWriter(output, true);
-        int status =
+        int exitCode =
                 new CommandLine(new ImageCommand(_ -> Optional.empty()))
                         .setOut(writer)
                         .setErr(writer)
                         .execute("add %s --api %s".formatted(arguments, node.uri()).split(" ", -1));
-        return "exit " + status + ": " + output;
+        return "exit " + exitCode + ": " + output;
     }
 
     @Test
-    void theChecksumIsVerifiedForEverySource(@TempDir Path directory) throws IOException {
+    void verifiesChecksumForEverySource(@TempDir Path directory) throws IOException {
         var file = Files.writeString(directory.resolve("image"), CONTENT);
-        var url = "http://127.0.0.1:" + web.getAddress().getPort() + "/whole";
-        var right = Sha256.hex(CONTENT);
-        var wrong = "0".repeat(64);
+        var url = "http://127.0.0.1:" + webServer.getAddress().getPort() + "/whole";
+        var correctChecksum = Sha256.hex(CONTENT);
+        var wrongChecksum = "0".repeat(64);
 
         for (var source :
                 List.of(file + " --as a", file + " --upload --as b", url + " --allow-local")) {
-            added.clear();
-            assertThat(addWithCli(source + " --sha256 " + wrong)).contains("exit 1", right, wrong);
-            assertThat(added).isEmpty();
-            assertThat(addWithCli(source + " --sha256 " + right.toUpperCase(Locale.ROOT)))
+            addedSizes.clear();
+            assertThat(addWithCli(source + " --sha256 " + wrongChecksum)).contains("exit 1", correctChecksum, wrongChecksum);
+            assertThat(addedSizes).isEmpty();
+            assertThat(addWithCli(source + " --sha256 " + correctChecksum.toUpperCase(Locale.ROOT)))
                     .startsWith("exit 0");
-            assertThat(added).containsExactly((long) CONTENT.length());
+            assertThat(addedSizes).containsExactly((long) CONTENT.length());
         }
         assertThat(file).exists();
-        assertThat(addWithCli(directory + " --as c --sha256 " + right))
+        assertThat(addWithCli(directory + " --as c --sha256 " + correctChecksum))
                 .contains("not a regular file");
         assertThat(addWithCli(file + " --sha256 abc")).contains("64 hexadecimal digits");
         assertThat(download("/whole&sha256=")).contains("64 hexadecimal digits");
     }
 
     @Test
-    void theNodesOwnApiIsRefusedAndNeverTreatsADownloadAsRoot() {
+    void downloadFromOwnApiIsRefusedAndNeverAuthenticatedAsRoot() {
         node.invite("ada");
         var url = node.uri() + "/api/v1/users";
 
         assertThat(addWithCli(url)).contains("exit 1", "loopback");
         assertThat(addWithCli(url + " --allow-local")).contains("exit 1", "status 401");
-        assertThat(added).isEmpty();
+        assertThat(addedSizes).isEmpty();
     }
 
     @Test
-    void aRefusalDoesNotNameTheTemporaryFile() {
+    void errorShowsImageNameInsteadOfTemporaryFile() {
         assertThat(
                         node.send(
                                         "POST",

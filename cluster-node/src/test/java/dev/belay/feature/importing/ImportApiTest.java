@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.foreign.Exports;
-import dev.belay.foreign.disk.Staging;
+import dev.belay.foreign.disk.ImportStagingArea;
 import dev.belay.http.TestNode;
 import dev.belay.os.Tool;
 import dev.belay.qemu.QemuLab;
@@ -45,17 +45,17 @@ class ImportApiTest {
 
     @TempDir Path dir;
     private ToLongFunction<Path> freeSpace = _ -> Long.MAX_VALUE;
-    private Staging staging;
-    private Path imports;
+    private ImportStagingArea staging;
+    private Path importDirectory;
     private TestNode node;
     private Exports exports;
 
     @BeforeEach
     void start() throws IOException {
         var settings = QemuLab.settings(dir, "alpha", "BELAY_QEMU");
-        imports = ImportedDisks.of(settings).root();
-        staging = new Staging(settings, new BulkQueue(), path -> freeSpace.applyAsLong(path));
-        node = new TestNode(admin -> admin.staging = Optional.of(staging));
+        importDirectory = ImportedDisks.of(settings).root();
+        staging = new ImportStagingArea(settings, new BulkQueue(), path -> freeSpace.applyAsLong(path));
+        node = new TestNode(cluster -> cluster.staging = Optional.of(staging));
         var bytes = new byte[12 * MIB];
         new Random(1).nextBytes(bytes);
         Arrays.fill(bytes, 6 * MIB, 11 * MIB, (byte) 0);
@@ -73,64 +73,64 @@ class ImportApiTest {
         node.close();
     }
 
-    private TestNode.Answer send(String query, Path path, String more) {
+    private TestNode.Response send(String query, Path path, String extraFields) {
         return node.send(
                 "POST",
                 "/api/v1/imports" + query,
                 "application/json",
-                "{\"path\": \"%s\", \"system\": \"linux\"%s}".formatted(path, more));
+                "{\"path\": \"%s\", \"system\": \"linux\"%s}".formatted(path, extraFields));
     }
 
-    private String importing(Path path) {
+    private String runImport(Path path) {
         return send("", path, ", \"networks\": [\"LAN=br0:20\"]").raw().body();
     }
 
     private List<Path> files(Path root) throws IOException {
-        try (var all = Files.exists(root) ? Files.walk(root) : Stream.<Path>empty()) {
-            return all.filter(Files::isRegularFile).sorted().toList();
+        try (var paths = Files.exists(root) ? Files.walk(root) : Stream.<Path>empty()) {
+            return paths.filter(Files::isRegularFile).sorted().toList();
         }
     }
 
-    private List<Path> staged() throws IOException {
-        return files(imports);
+    private List<Path> stagedFiles() throws IOException {
+        return files(importDirectory);
     }
 
-    private List<String> sourceSums() throws IOException {
-        var sums = new ArrayList<String>();
+    private List<String> sourceChecksums() throws IOException {
+        var checksums = new ArrayList<String>();
         for (var file : files(exports.directory())) {
-            sums.add(file + DigestUtils.sha256Hex(Files.readAllBytes(file)));
+            checksums.add(file + DigestUtils.sha256Hex(Files.readAllBytes(file)));
         }
-        return sums;
+        return checksums;
     }
 
-    private void assertRefused(Path path, String... words) throws IOException {
-        assertThat(importing(path)).contains(words).contains("Nothing was changed");
-        assertThat(node.admin.vms()).isEmpty();
-        assertThat(staged()).isEmpty();
+    private void assertRefused(Path path, String... expectedTexts) throws IOException {
+        assertThat(runImport(path)).contains(expectedTexts).contains("Nothing was changed");
+        assertThat(node.cluster.vms()).isEmpty();
+        assertThat(stagedFiles()).isEmpty();
     }
 
     private static void truncate(Path file) throws IOException {
-        try (var open = new RandomAccessFile(file.toFile(), "rw")) {
-            open.setLength(open.length() / 2);
+        try (var handle = new RandomAccessFile(file.toFile(), "rw")) {
+            handle.setLength(handle.length() / 2);
         }
     }
 
     @ParameterizedTest
     @EnumSource
-    void eachFormatGivesTheSameDiskAndLeavesTheSourceAlone(Exports.Format format)
+    void everyFormatYieldsSameDiskWithoutChangingSource(Exports.Format format)
             throws IOException {
         var path = exports.write(format);
-        var before = sourceSums();
+        var originalChecksums = sourceChecksums();
 
-        assertThat(importing(path)).contains("\"done\":true");
+        assertThat(runImport(path)).contains("\"done\":true");
 
-        var spec = node.admin.vms().getFirst().vm().spec();
+        var spec = node.cluster.vms().getFirst().vm().spec();
         assertThat(spec.name().value()).isEqualTo("web-server");
         assertThat(spec.nics().getFirst().vlan()).contains(20);
         assertThat(spec.disks().getFirst().sizeMiB()).isEqualTo(12);
-        assertThat(staged()).containsExactly(Path.of(spec.disks().getFirst().path().orElseThrow()));
-        assertThat(Files.mismatch(staged().getFirst(), exports.disk())).isEqualTo(-1);
-        assertThat(sourceSums()).isEqualTo(before);
+        assertThat(stagedFiles()).containsExactly(Path.of(spec.disks().getFirst().path().orElseThrow()));
+        assertThat(Files.mismatch(stagedFiles().getFirst(), exports.disk())).isEqualTo(-1);
+        assertThat(sourceChecksums()).isEqualTo(originalChecksums);
     }
 
     @ParameterizedTest
@@ -145,7 +145,7 @@ class ImportApiTest {
         "PROXMOX, vm-100-disk-0.raw",
         "LIBVIRT, base.qcow2"
     })
-    void aTruncatedFileIsRefused(Exports.Format format, String file) throws IOException {
+    void refusesTruncatedFile(Exports.Format format, String file) throws IOException {
         var path = exports.write(format);
         truncate(exports.directory().resolve(file));
 
@@ -153,14 +153,14 @@ class ImportApiTest {
     }
 
     @Test
-    void aTruncatedPartOfASplitVmdkIsRefused() throws IOException {
+    void refusesTruncatedExtentOfSplitVmdk() throws IOException {
         Files.createDirectories(exports.directory());
         var vmdk = exports.directory().resolve("split.vmdk").toString();
-        try (var raw = new RandomAccessFile(exports.disk().toFile(), "rw")) {
-            raw.seek(2L << 30);
-            raw.write("x".repeat(2 * MIB).getBytes(StandardCharsets.US_ASCII));
+        try (var rawDisk = new RandomAccessFile(exports.disk().toFile(), "rw")) {
+            rawDisk.seek(2L << 30);
+            rawDisk.write("x".repeat(2 * MIB).getBytes(StandardCharsets.US_ASCII));
         }
-        Exports.img(
+        Exports.runQemuImg(
                 "convert",
                 "-f",
                 "raw",
@@ -173,38 +173,38 @@ class ImportApiTest {
         truncate(exports.directory().resolve("split-s002.vmdk"));
 
         assertRefused(
-                Files.write(exports.directory().resolve("vm.vmx"), exports.files(vmdk).vmx()),
+                Files.write(exports.directory().resolve("vm.vmx"), exports.descriptions(vmdk).vmx()),
                 "split-s002.vmdk is truncated");
     }
 
     @Test
     void twoDisksThatResolveToOneFileAreRefused() throws IOException {
-        var conf = exports.write(Exports.Format.PROXMOX);
-        Files.writeString(conf, "virtio1: other:vm-100-disk-0\n", StandardOpenOption.APPEND);
+        var configFile = exports.write(Exports.Format.PROXMOX);
+        Files.writeString(configFile, "virtio1: other:vm-100-disk-0\n", StandardOpenOption.APPEND);
 
-        assertRefused(conf, "both resolve to", "--disk");
+        assertRefused(configFile, "both resolve to", "--disk");
     }
 
-    private String importing(Path path, String disk, String file) {
-        var more =
+    private String runImport(Path path, String disk, String file) {
+        var extraFields =
                 ", \"networks\": [\"br0\"], \"disks\": [\"%s=%s\"]"
                         .formatted(disk, exports.directory().resolve(file));
-        return send("", path, more).raw().body();
+        return send("", path, extraFields).raw().body();
     }
 
     private void shell(String script) {
         var command = "cd " + exports.directory() + "; img=$BELAY_QEMU_IMG; " + script;
         var result = Tool.run(Duration.ofMinutes(1), List.of("sh", "-ec", command));
-        assertThat(result.ok()).as(result.output()).isTrue();
+        assertThat(result.isSuccess()).as(result.output()).isTrue();
     }
 
-    private void assertImported(String answer) throws IOException {
-        assertThat(answer).contains("\"done\":true", "\"totalBytes\"");
-        assertThat(Files.mismatch(staged().getFirst(), exports.disk())).isEqualTo(-1);
+    private void assertImported(String response) throws IOException {
+        assertThat(response).contains("\"done\":true", "\"totalBytes\"");
+        assertThat(Files.mismatch(stagedFiles().getFirst(), exports.disk())).isEqualTo(-1);
     }
 
     @Test
-    void aRenamedDescriptorThatNamesAnotherDisksDataIsRefused() throws IOException {
+    void refusesDescriptorThatPointsToDataOfAnotherDisk() throws IOException {
         var vmx = exports.write(Exports.Format.VMX);
         shell(
                 "cp base.vmdk b.vmdk; printf 'sata0:0.present=true\\nsata0:0.fileName=b.vmdk' >>vm.vmx");
@@ -218,33 +218,33 @@ class ImportApiTest {
         "HYPER_V, ide0:0, Virtual Hard Disks/c.vhdx, c_1.avhdx",
         "LIBVIRT, vda, base.qcow2, top.qcow2"
     })
-    void theBaseOfASnapshotIsNotTakenForTheDisk(
+    void refusesDiskOverrideThatWouldSkipSnapshot(
             Exports.Format format, String disk, String base, String top) throws IOException {
-        assertThat(importing(exports.write(format), disk, base))
+        assertThat(runImport(exports.write(format), disk, base))
                 .contains(top + " would be left out");
-        assertThat(staged()).isEmpty();
+        assertThat(stagedFiles()).isEmpty();
     }
 
     @Test
-    void aReplacementForAMissingSnapshotGetsAWarning() throws IOException {
+    void warnsWhenBaseDiskReplacesMissingSnapshot() throws IOException {
         var vmx = exports.write(Exports.Format.VMX);
         shell("rm base-000001.vmdk");
 
-        assertThat(importing(vmx, "scsi0:0", "base.vmdk"))
+        assertThat(runImport(vmx, "scsi0:0", "base.vmdk"))
                 .contains("\"done\":true", "snapshot 'base-000001.vmdk'");
     }
 
     @Test
-    void aContainerIsNotTakenForARawDisk() throws IOException {
+    void doesNotTreatContainerFormatAsRawDisk() throws IOException {
         var xml =
                 Files.write(
                         exports.write(Exports.Format.LIBVIRT),
-                        exports.files("/dev/vg/a").libvirt());
+                        exports.descriptions("/dev/vg/a").libvirt());
         shell("cp base.qcow2 a; echo data | gzip >a.gz");
 
         assertRefused(xml, "a qcow2 image");
-        assertThat(importing(xml, "vda", "a.gz")).contains("compressed", "gunzip");
-        assertImported(importing(xml, "vda", "base.qcow2"));
+        assertThat(runImport(xml, "vda", "a.gz")).contains("compressed", "gunzip");
+        assertImported(runImport(xml, "vda", "base.qcow2"));
     }
 
     @ParameterizedTest
@@ -261,14 +261,14 @@ class ImportApiTest {
                     $img convert -O vmdk ../disk base-000001.vmdk; truncate -s -512 base-000001.vmdk | is truncated
                     printf 'VMA\\0' >vm.vmx | Restore it in Proxmox
                     """)
-    void aSourceThatWouldBeMisreadIsRefused(String edit, String cause) throws IOException {
+    void refusesSourceThatWouldBeMisread(String damageScript, String expectedError) throws IOException {
         var vmx = exports.write(Exports.Format.VMX);
-        shell(edit);
+        shell(damageScript);
 
-        assertRefused(vmx, cause);
+        assertRefused(vmx, expectedError);
     }
 
-    private Path repacked(String script) throws IOException {
+    private Path repackOva(String script) throws IOException {
         var ova = exports.write(Exports.Format.OVA);
         shell("mkdir x; cd x; tar xf ../vm.ova; pack='tar -cf ../vm.ova'; " + script);
         return ova;
@@ -284,79 +284,79 @@ class ImportApiTest {
                 "split -b 3M -d -a 9 disk.vmdk disk.vmdk.; rm disk.vmdk; $pack *",
                 "$img convert -O vmdk -S 0 ../../disk disk.vmdk; fallocate -d disk.vmdk; sha1sum --tag disk.vmdk >vm.mf; $pack --sparse *"
             })
-    void aRepackedOvaGivesTheSameDisk(String script) throws IOException {
-        assertImported(importing(repacked(script)));
+    void repackedOvaYieldsSameDisk(String script) throws IOException {
+        assertImported(runImport(repackOva(script)));
     }
 
     @Test
-    void aRepackedXvaGivesTheSameDisk() throws IOException {
-        var xva = exports.xva(out -> out, ".xxhash");
+    void repackedXvaYieldsSameDisk() throws IOException {
+        var xva = exports.writeXva(out -> out, ".xxhash");
         shell("tar xf vm.xva; tar --sort=name -cf vm.xva ./ova.xml ./Ref*");
 
-        assertImported(importing(xva));
+        assertImported(runImport(xva));
     }
 
     @Test
-    void aManifestCountsUnderAnyName() throws IOException {
-        var ova = repacked("mv vm.mf disk1.mf; truncate -s +512 disk.vmdk; $pack -C .. x");
+    void verifiesManifestRegardlessOfFileName() throws IOException {
+        var ova = repackOva("mv vm.mf disk1.mf; truncate -s +512 disk.vmdk; $pack -C .. x");
 
         assertRefused(ova, "disk.vmdk does not match");
         assertRefused(ova.resolveSibling("x"), "disk.vmdk does not match");
     }
 
     @Test
-    void aDiskOfAnotherSizeGetsAWarning() throws IOException {
+    void warnsWhenDiskSizeDiffersFromDescription() throws IOException {
         var ova =
-                repacked(
+                repackOva(
                         "rm vm.mf; $img create -f vmdk disk.vmdk 2M; sed -i 's/<File /&size=\"77\" /' vm.ovf; $pack *");
 
-        assertThat(importing(ova))
+        assertThat(runImport(ova))
                 .contains("\"done\":true", "2 MiB, but the description says 12 MiB", "says 77");
     }
 
     @Test
-    void aPartitionTableForLargeSectorsGetsAWarning() throws IOException {
-        try (var raw = new RandomAccessFile(exports.disk().toFile(), "rw")) {
-            raw.seek(4096);
-            raw.writeBytes("EFI PART");
+    void warnsWhenDiskIsPartitionedFor4kSectors() throws IOException {
+        try (var rawDisk = new RandomAccessFile(exports.disk().toFile(), "rw")) {
+            rawDisk.seek(4096);
+            rawDisk.writeBytes("EFI PART");
         }
 
-        assertThat(importing(exports.write(Exports.Format.XVA))).contains("partitioned for 4 KiB");
+        assertThat(runImport(exports.write(Exports.Format.XVA))).contains("partitioned for 4 KiB");
     }
 
     @Test
     void shortRunsOfZerosDoNotBecomeHoles() throws IOException {
-        var conf = exports.write(Exports.Format.PROXMOX);
+        var configFile = exports.write(Exports.Format.PROXMOX);
         Files.writeString(
-                conf.resolveSibling("vm-100-disk-0.raw"), ("x" + "\0".repeat(8191)).repeat(1536));
-        importing(conf);
+                configFile.resolveSibling("vm-100-disk-0.raw"), ("x" + "\0".repeat(8191)).repeat(1536));
+        runImport(configFile);
 
-        shell("test $($img map -f raw %s | wc -l) -lt 20".formatted(staged().getFirst()));
+        shell("test $($img map -f raw %s | wc -l) -lt 20".formatted(stagedFiles().getFirst()));
     }
 
     @Test
-    void anImportWaitsForOtherBulkWork() throws IOException {
-        var conf = exports.write(Exports.Format.PROXMOX);
-        CompletableFuture<String> answer;
-        try (var _ = staging.bulk().enter(BulkQueue.Urgency.RESYNC, 0, "resync a", _ -> {});
-                var _ = staging.bulk().enter(BulkQueue.Urgency.RESYNC, 0, "resync b", _ -> {})) {
-            answer = CompletableFuture.supplyAsync(() -> importing(conf));
+    void importWaitsForOtherBulkWork() throws IOException {
+        var configFile = exports.write(Exports.Format.PROXMOX);
+        CompletableFuture<String> response;
+        try (var _ = staging.bulkQueue().enter(BulkQueue.Urgency.RESYNC, 0, "resync a", _ -> {});
+                var _ = staging.bulkQueue().enter(BulkQueue.Urgency.RESYNC, 0, "resync b", _ -> {})) {
+            response = CompletableFuture.supplyAsync(() -> runImport(configFile));
             await().until(() ->
                     node.get("/api/v1/tasks").raw().body().contains("resync a and resync b"));
-            assertThat(staged()).isEmpty();
+            assertThat(stagedFiles()).isEmpty();
         }
 
-        assertImported(answer.join());
+        assertImported(response.join());
     }
 
     @Test
-    void serversThatAnswerLateAfterTheCopyAreAskedAgain() throws IOException {
-        var lateAnswers = new AtomicInteger();
-        node.admin.obstacles =
-                new HashMap<>(node.admin.obstacles) {
+    void retriesVmCreationWhenServersTimeOut() throws IOException {
+        var remainingTimeouts = new AtomicInteger();
+        node.cluster.eligibilityProblems =
+                new HashMap<>(node.cluster.eligibilityProblems) {
                     @Override
                     public List<String> get(Object server) {
-                        return lateAnswers.getAndDecrement() > 0
+                        return remainingTimeouts.getAndDecrement() > 0
                                 ? List.of("no response within 3 s")
                                 : List.of();
                     }
@@ -364,15 +364,15 @@ class ImportApiTest {
         // Only the copy asks for the free space.
         freeSpace =
                 _ -> {
-                    lateAnswers.set(6);
+                    remainingTimeouts.set(6);
                     return Long.MAX_VALUE;
                 };
 
-        assertImported(importing(exports.write(Exports.Format.PROXMOX)));
+        assertImported(runImport(exports.write(Exports.Format.PROXMOX)));
     }
 
     @Test
-    void aWrongChecksumIsRefused() throws IOException {
+    void refusesWrongChecksum() throws IOException {
         var ovf = exports.write(Exports.Format.OVF);
         Files.writeString(ovf.resolveSibling("vm.mf"), "SHA1(disk.vmdk.gz)= " + "0".repeat(40));
 
@@ -381,7 +381,7 @@ class ImportApiTest {
 
     @ParameterizedTest
     @CsvSource({"VMX, base.vmdk", "HYPER_V, Virtual Hard Disks/c.vhdx", "LIBVIRT, base.qcow2"})
-    void aMissingParentIsRefused(Exports.Format format, String parent) throws IOException {
+    void refusesMissingParentDisk(Exports.Format format, String parent) throws IOException {
         var path = exports.write(format);
         Files.delete(exports.directory().resolve(parent));
 
@@ -389,9 +389,9 @@ class ImportApiTest {
     }
 
     @Test
-    void aCheckpointOfAnotherParentIsRefused() throws IOException {
+    void refusesCheckpointWithMismatchedParent() throws IOException {
         var path = exports.write(Exports.Format.HYPER_V);
-        Exports.img(
+        Exports.runQemuImg(
                 "create",
                 "-f",
                 "vhdx",
@@ -402,7 +402,7 @@ class ImportApiTest {
     }
 
     @Test
-    void anExtentOrParentOutsideTheDirectoryIsNotRead() throws IOException {
+    void refusesExtentOrParentOutsideDirectory() throws IOException {
         var vmx = exports.write(Exports.Format.VMX);
         var base = vmx.resolveSibling("base.vmdk");
         Files.writeString(
@@ -410,7 +410,7 @@ class ImportApiTest {
         assertRefused(vmx, exports.disk().toString(), "not a regular file inside");
 
         var xml = exports.write(Exports.Format.LIBVIRT);
-        Exports.img(
+        Exports.runQemuImg(
                 "rebase",
                 "-u",
                 "-F",
@@ -422,21 +422,21 @@ class ImportApiTest {
     }
 
     @Test
-    void aHeaderThatAGuestWroteIntoItsRawDiskStaysData() throws IOException {
-        var conf = exports.write(Exports.Format.PROXMOX);
-        var raw = conf.resolveSibling("vm-100-disk-0.raw");
-        Exports.img("create", "-f", "qcow2", "-F", "raw", "-b", "100.conf", raw.toString(), "12M");
-        try (var open = new RandomAccessFile(raw.toFile(), "rw")) {
-            open.setLength(12 * MIB);
+    void treatsImageHeaderInRawDiskAsData() throws IOException {
+        var configFile = exports.write(Exports.Format.PROXMOX);
+        var rawDisk = configFile.resolveSibling("vm-100-disk-0.raw");
+        Exports.runQemuImg("create", "-f", "qcow2", "-F", "raw", "-b", "100.conf", rawDisk.toString(), "12M");
+        try (var handle = new RandomAccessFile(rawDisk.toFile(), "rw")) {
+            handle.setLength(12 * MIB);
         }
 
-        importing(conf);
+        runImport(configFile);
 
-        assertThat(Files.mismatch(staged().getFirst(), raw)).isEqualTo(-1);
+        assertThat(Files.mismatch(stagedFiles().getFirst(), rawDisk)).isEqualTo(-1);
     }
 
     @Test
-    void aDiskThatUnpacksBeyondTheFreeSpaceIsRefused() throws IOException {
+    void refusesDiskWhoseUnpackedSizeExceedsFreeSpace() throws IOException {
         Files.write(exports.disk(), "x".repeat(64 * MIB).getBytes(StandardCharsets.US_ASCII));
         freeSpace = _ -> (1L << 30) + 32 * MIB;
         assertRefused(exports.write(Exports.Format.OVA), "need 64 MiB", "Free up space");
@@ -447,32 +447,32 @@ class ImportApiTest {
     }
 
     @Test
-    void anUnknownNetworkOrATakenNameIsRefusedBeforeCopying() throws IOException {
-        var conf = exports.write(Exports.Format.PROXMOX);
+    void refusesUnknownNetworkOrDuplicateNameBeforeCopying() throws IOException {
+        var configFile = exports.write(Exports.Format.PROXMOX);
 
-        var unknown = send("", conf, "");
-        assertThat(unknown.status()).isEqualTo(422);
-        assertThat(unknown.raw().body()).contains("LAN", "--network");
+        var response = send("", configFile, "");
+        assertThat(response.status()).isEqualTo(422);
+        assertThat(response.raw().body()).contains("LAN", "--network");
 
-        node.create("web-server");
-        assertThat(send("", conf, ", \"networks\": [\"br0\"]").status()).isEqualTo(409);
-        assertThat(staged()).isEmpty();
+        node.createVm("web-server");
+        assertThat(send("", configFile, ", \"networks\": [\"br0\"]").status()).isEqualTo(409);
+        assertThat(stagedFiles()).isEmpty();
     }
 
     @Test
-    void aPreviewCopiesNothingAndOnlyWarnsOfAMissingDisk() throws IOException {
-        var conf = exports.write(Exports.Format.PROXMOX);
-        Files.delete(conf.resolveSibling("vm-100-disk-0.raw"));
+    void dryRunCopiesNothingAndOnlyWarnsAboutMissingDisk() throws IOException {
+        var configFile = exports.write(Exports.Format.PROXMOX);
+        Files.delete(configFile.resolveSibling("vm-100-disk-0.raw"));
 
-        var vm = send("?dryRun=true", conf, ", \"networks\": [\"br0\"]").body().at("/vms/0");
+        var vm = send("?dryRun=true", configFile, ", \"networks\": [\"br0\"]").body().at("/vms/0");
 
         assertThat(vm.at("/file/nics/0/mac").asText()).isEqualTo(exports.mac());
         assertThat(vm.path("warnings").toString()).contains("--disk virtio0=PATH");
-        assertRefused(conf, "--disk virtio0=PATH");
+        assertRefused(configFile, "--disk virtio0=PATH");
         assertThat(
                         send(
                                         "",
-                                        conf,
+                                        configFile,
                                         ", \"networks\": [\"br0\"], \"disks\": [\"virtio0=%s\"]"
                                                 .formatted(exports.disk()))
                                 .raw()
@@ -481,17 +481,17 @@ class ImportApiTest {
     }
 
     @Test
-    void filesAreRemovedOnlyAfterNoVmHasNeededThemForAWhile() throws IOException {
-        importing(exports.write(Exports.Format.PROXMOX));
-        var needed = List.of(staged().getFirst().toString());
-        long later = 2 * Staging.GRACE.toNanos();
+    void removesUnreferencedFilesAfterGracePeriod() throws IOException {
+        runImport(exports.write(Exports.Format.PROXMOX));
+        var referencedFiles = List.of(stagedFiles().getFirst().toString());
+        long laterNanos = 2 * ImportStagingArea.CLEANUP_GRACE_PERIOD.toNanos();
 
-        staging.sweep(() -> needed, 0);
-        staging.sweep(() -> needed, later);
-        staging.sweep(List::of, later);
-        assertThat(staged()).hasSize(1);
+        staging.sweep(() -> referencedFiles, 0);
+        staging.sweep(() -> referencedFiles, laterNanos);
+        staging.sweep(List::of, laterNanos);
+        assertThat(stagedFiles()).hasSize(1);
 
-        staging.sweep(List::of, 2 * later);
-        assertThat(staged()).isEmpty();
+        staging.sweep(List::of, 2 * laterNanos);
+        assertThat(stagedFiles()).isEmpty();
     }
 }

@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.encryption.Encryption.NodeKey;
+import dev.belay.decision.encryption.EncryptionState.NodeKey;
 import dev.belay.decision.encryption.EncryptionInput;
-import dev.belay.http.FakeAdmin;
+import dev.belay.http.FakeCluster;
 import dev.belay.http.Json;
 import dev.belay.http.TestNode;
 import dev.belay.model.ServerName;
 import dev.belay.tls.SelfSignedCertificate;
-import dev.belay.tls.Trust;
+import dev.belay.tls.ClientTls;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -31,31 +31,31 @@ import org.junit.jupiter.api.io.TempDir;
 /** Machines join where nodes speak encrypted. */
 class EncryptedJoinTest {
     private static final ServerName BRAVO = new ServerName("bravo");
-    private static final ServerName FORMER = new ServerName("former");
+    private static final ServerName REMOVED_NODE = new ServerName("former");
     private static final String KEY = "A".repeat(43) + "=";
-    private static final String OTHER = "B".repeat(43) + "=";
+    private static final String OTHER_KEY = "B".repeat(43) + "=";
 
     private final TestNode node = new TestNode();
     private final ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "join-port");
     private final HttpClient client =
-            HttpClient.newBuilder().sslContext(Trust.only(Optional.empty())).build();
+            HttpClient.newBuilder().sslContext(ClientTls.pinnedTo(Optional.empty())).build();
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
     private int port;
 
-    private record Said(int status, JsonNode body) {}
+    private record JoinResponse(int status, JsonNode body) {}
 
     @BeforeEach
-    void open() throws IOException {
-        node.admin.found();
-        var certificate = SelfSignedCertificate.in(folder, "alpha", "127.0.0.1", Instant.now());
+    void setUp() throws IOException {
+        node.cluster.initMembership();
+        var certificate = SelfSignedCertificate.loadOrCreate(directory, "alpha", "127.0.0.1", Instant.now());
         port =
-                JoinPort.open(system, "127.0.0.1", 0, node.admin.joining(), certificate)
+                JoinPort.open(system, "127.0.0.1", 0, node.cluster.membershipResource(), certificate)
                         .toCompletableFuture()
                         .join();
-        say(new EncryptionInput.Choose(true));
-        say(tells(FakeAdmin.ALPHA, "10.0.0.11", 'C'));
-        say(tells(FORMER, "10.0.0.19", 'D'));
+        submit(new EncryptionInput.SetEnabled(true));
+        submit(publishKey(FakeCluster.ALPHA, "10.0.0.11", 'C'));
+        submit(publishKey(REMOVED_NODE, "10.0.0.19", 'D'));
     }
 
     @AfterEach
@@ -66,22 +66,22 @@ class EncryptedJoinTest {
         node.close();
     }
 
-    private void say(EncryptionInput input) {
-        assertThat(node.admin.request(Singletons.ENCRYPTION, input, Optional.empty()))
+    private void submit(EncryptionInput input) {
+        assertThat(node.cluster.request(Singletons.ENCRYPTION, input, Optional.empty()))
                 .isCompleted();
     }
 
-    private static EncryptionInput tells(ServerName name, String address, char key) {
-        return new EncryptionInput.Tell(
-                new NodeKey(name, address, String.valueOf(key).repeat(43) + "=", true, true));
+    private static EncryptionInput publishKey(ServerName name, String address, char keyCharacter) {
+        return new EncryptionInput.PublishKey(
+                new NodeKey(name, address, String.valueOf(keyCharacter).repeat(43) + "=", true, true));
     }
 
-    private String token() {
+    private String issueToken() {
         return node.post("/api/v1/servers").body().path("token").asText();
     }
 
-    private Said join(String token, String fields) throws IOException, InterruptedException {
-        var answer =
+    private JoinResponse join(String token, String fields) throws IOException, InterruptedException {
+        var response =
                 client.send(
                         HttpRequest.newBuilder(
                                         URI.create("https://127.0.0.1:" + port + JoinPort.PATH))
@@ -92,61 +92,61 @@ class EncryptedJoinTest {
                                                         .formatted(token, fields)))
                                 .build(),
                         BodyHandlers.ofString());
-        return new Said(answer.statusCode(), Json.MAPPER.readTree(answer.body()));
+        return new JoinResponse(response.statusCode(), Json.MAPPER.readTree(response.body()));
     }
 
-    private static String at(String address, String key) {
+    private static String joinFields(String address, String key) {
         return "\"address\": \"%s\", \"key\": \"%s\"".formatted(address, key);
     }
 
     @Test
-    void whoOverheardAMachineJoinDoesNotTakeItsPlace() throws Exception {
-        var token = token();
-        assertThat(join(token, at("10.0.0.12", KEY)).status()).isEqualTo(200);
+    void replayedTokenCannotReplaceKeyOfJoinedNode() throws Exception {
+        var token = issueToken();
+        assertThat(join(token, joinFields("10.0.0.12", KEY)).status()).isEqualTo(200);
 
-        assertThat(join(token, at("10.0.0.12", OTHER)).status()).isEqualTo(409);
-        assertThat(node.admin.state(Singletons.ENCRYPTION).of(BRAVO))
+        assertThat(join(token, joinFields("10.0.0.12", OTHER_KEY)).status()).isEqualTo(409);
+        assertThat(node.cluster.state(Singletons.ENCRYPTION).keyOf(BRAVO))
                 .map(NodeKey::key)
                 .contains(KEY);
-        assertThat(join(token, at("10.0.0.12", KEY)).status())
+        assertThat(join(token, joinFields("10.0.0.12", KEY)).status())
                 .as("the same machine, which missed the answer")
                 .isEqualTo(200);
     }
 
     @Test
-    void nobodyIsInTheListWhomTheOthersWouldNotHear() throws Exception {
-        var token = token();
-        for (var wrong :
+    void rejectsJoinWithoutUsableKeyOrAddress() throws Exception {
+        var token = issueToken();
+        for (var invalidFields :
                 List.of(
                         "\"address\": \"10.0.0.12\"",
-                        at("2001:db8::12", KEY),
-                        at("bravo.example.com", KEY),
-                        at("10.0.0.12", "none"))) {
-            assertThat(join(token, wrong).status()).as(wrong).isEqualTo(409);
+                        joinFields("2001:db8::12", KEY),
+                        joinFields("bravo.example.com", KEY),
+                        joinFields("10.0.0.12", "none"))) {
+            assertThat(join(token, invalidFields).status()).as(invalidFields).isEqualTo(409);
         }
-        assertThat(node.admin.state(Singletons.MEMBERS).nodes()).hasSize(1);
+        assertThat(node.cluster.state(Singletons.MEMBERS).nodes()).hasSize(1);
 
-        var named = at("bravo.example.com", KEY) + ", \"keyAddress\": \"10.0.0.12\"";
-        assertThat(join(token, named).status()).as("the token is good still").isEqualTo(200);
-        assertThat(node.admin.state(Singletons.MEMBERS).nodes().getLast().address())
+        var hostNameFields = joinFields("bravo.example.com", KEY) + ", \"keyAddress\": \"10.0.0.12\"";
+        assertThat(join(token, hostNameFields).status()).as("the token is good still").isEqualTo(200);
+        assertThat(node.cluster.state(Singletons.MEMBERS).nodes().getLast().address())
                 .isEqualTo("bravo.example.com");
-        assertThat(node.admin.state(Singletons.ENCRYPTION).of(BRAVO))
+        assertThat(node.cluster.state(Singletons.ENCRYPTION).keyOf(BRAVO))
                 .map(NodeKey::address)
                 .contains("10.0.0.12");
     }
 
     @Test
-    void aMachineWithoutWireGuardHearsBothRemedies() throws Exception {
-        var said = join(token(), "\"address\": \"10.0.0.12\"").body();
+    void suggestsRemediesWhenJoiningNodeLacksWireGuard() throws Exception {
+        var problem = join(issueToken(), "\"address\": \"10.0.0.12\"").body();
 
-        assertThat(said.path("detail").asText()).contains("no WireGuard");
-        assertThat(said.path("hint").asText())
+        assertThat(problem.path("detail").asText()).contains("no WireGuard");
+        assertThat(problem.path("hint").asText())
                 .contains("wireguard-tools", "belay cluster encrypt --off");
     }
 
     @Test
-    void aNewNodeIsToldNoKeyOfANodeThatWasRemoved() throws Exception {
-        var keys = join(token(), at("10.0.0.12", KEY)).body().path("encryption").path("keys");
+    void joinResponseOmitsKeysOfRemovedNodes() throws Exception {
+        var keys = join(issueToken(), joinFields("10.0.0.12", KEY)).body().path("encryption").path("keys");
 
         assertThat(keys.valueStream().map(key -> key.path("node").asText()))
                 .containsExactlyInAnyOrder("alpha", "bravo");

@@ -18,7 +18,7 @@ class MembershipApiTest {
     }
 
     @Test
-    void whereTheConfigurationHasTheListNobodyIsInvited() {
+    void rejectsMembershipChangesWhenNodeListIsStatic() {
         assertProblem(node.post("/api/v1/servers"), 422, "unsupported", "cluster.nodes");
         assertProblem(
                 node.send("DELETE", "/api/v1/servers/beta", "", ""),
@@ -28,22 +28,22 @@ class MembershipApiTest {
     }
 
     @Test
-    void eachTicketHasATokenOfItsOwnWhichTheListDoesNotKeep() {
-        node.admin.found();
+    void joinTokensAreUniqueAndNotStoredInPlaintext() {
+        node.cluster.initMembership();
 
-        var one = node.post("/api/v1/servers");
-        var other = node.post("/api/v1/servers");
+        var firstResponse = node.post("/api/v1/servers");
+        var secondResponse = node.post("/api/v1/servers");
 
-        assertThat(one.status()).isEqualTo(201);
-        var token = one.body().path("token").asText();
+        assertThat(firstResponse.status()).isEqualTo(201);
+        var token = firstResponse.body().path("token").asText();
         assertThat(token).matches("[0-9a-z]{20,26}");
-        assertThat(other.body().path("token").asText()).isNotEqualTo(token);
-        assertThat(node.admin.state(Singletons.MEMBERS).toString()).doesNotContain(token);
+        assertThat(secondResponse.body().path("token").asText()).isNotEqualTo(token);
+        assertThat(node.cluster.state(Singletons.MEMBERS).toString()).doesNotContain(token);
     }
 
     @Test
-    void aServerThatMayRunVmsStays() {
-        node.admin.found();
+    void refusesToRemoveLastNodeOrUnknownNode() {
+        node.cluster.initMembership();
 
         assertProblem(
                 node.send("DELETE", "/api/v1/servers/alpha", "", ""), 409, "conflict", "only node");

@@ -3,7 +3,7 @@ package dev.belay.feature.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.admin.NodeInfo;
-import dev.belay.decision.cluster.Votes;
+import dev.belay.decision.cluster.QuorumStatus;
 import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;
@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 class NodeViewTest {
     @Test
-    void aFenceAgentThatWouldFailIsToldBeforeItsServerDies() {
+    void reportsBrokenFenceAgentWhileServerIsUp() {
         var node =
                 new NodeInfo(
                         new ServerName("alpha"),
@@ -34,7 +34,7 @@ class NodeViewTest {
                                         List.of(),
                                         Optional.empty(),
                                         Optional.empty(),
-                                        Votes.UNKNOWN)
+                                        QuorumStatus.UNKNOWN)
                                 .explanation())
                 .contains("fence agent", "fence_ipmilan: Login failed");
     }

@@ -20,23 +20,23 @@ class ServerApiTest {
         node.close();
     }
 
-    private TestNode.Answer disarm(String body) {
+    private TestNode.Response disarm(String body) {
         return node.send("POST", "/api/v1/disarm", "application/json", body);
     }
 
     @Test
-    void theClusterIsDisarmedForAWhileAndEverybodySeesIt() {
+    void reportsDisarmedStateUntilClusterIsArmed() {
         assertThat(node.get("/api/v1/disarm").body().toString())
                 .isEqualTo(
                         "{\"disarmed\":false,\"since\":null,\"until\":null,\"by\":null,\"reason\":null,\"leftSeconds\":null}");
-        node.create("web");
+        node.createVm("web");
 
-        var answer = disarm("{\"forSeconds\": 1800, \"reason\": \"new switch\", \"by\": \"ada\"}");
+        var response = disarm("{\"forSeconds\": 1800, \"reason\": \"new switch\", \"by\": \"ada\"}");
 
-        assertThat(answer.status()).isEqualTo(200);
-        assertThat(answer.body().path("disarmed").asBoolean()).isTrue();
-        assertThat(answer.body().path("until").asText()).startsWith("2026-11-01T12:30:00");
-        assertThat(node.get("/api/v1/disarm").body()).isEqualTo(answer.body());
+        assertThat(response.status()).isEqualTo(200);
+        assertThat(response.body().path("disarmed").asBoolean()).isTrue();
+        assertThat(response.body().path("until").asText()).startsWith("2026-11-01T12:30:00");
+        assertThat(node.get("/api/v1/disarm").body()).isEqualTo(response.body());
         assertThat(node.get("/api/v1/health/ready").body().path("disarmed").asText())
                 .contains("by ada: new switch");
         assertThat(node.get("/api/v1/vms/web").body().path("explanation").asText())
@@ -61,36 +61,36 @@ class ServerApiTest {
                 "{\"forSeconds\": 60, \"reason\": \"\"} | reason: must not be empty",
                 "{\"forSeconds\": 60, \"reason\": \"x\", \"untill\": 1} | untill: unknown field"
             })
-    void aBodyThatIsWrongIsRefusedAndNothingChanges(String body, String detail) {
+    void rejectsInvalidDisarmRequestAndStaysArmed(String body, String detail) {
         assertProblem(disarm(body), 422, "invalid-body", detail);
         assertThat(node.get("/api/v1/disarm").body().path("disarmed").asBoolean()).isFalse();
     }
 
     @Test
-    void aBodyThatIsNoObjectIsMalformed() {
+    void rejectsNonObjectBodyAsMalformed() {
         assertProblem(disarm("[]"), 400, "malformed-body", "forSeconds and reason");
         assertProblem(disarm(""), 400, "malformed-body", "empty");
     }
 
     @Test
-    void aClusterThatDoesNotConfirmLeavesTheOutcomeUnknown() {
-        node.admin.silent = true;
+    void reportsUnknownOutcomeWhenClusterDoesNotRespond() {
+        node.cluster.isUnresponsive = true;
 
         assertProblem(disarm("{\"forSeconds\": 60, \"reason\": \"x\"}"), 503, "outcome-unknown");
         assertProblem(node.post("/api/v1/servers/alpha/release"), 503, "outcome-unknown");
     }
 
     @Test
-    void aQuarantinedServerSaysWhyAndIsReleased() {
-        node.admin.quarantineAlpha();
+    void showsQuarantineReasonUntilServerIsReleased() {
+        node.cluster.quarantineAlpha();
         assertThat(node.get("/api/v1/servers/alpha").body().path("explanation").asText())
                 .contains("quarantined", "3 times")
                 .contains("belay server release alpha");
 
-        var released = node.post("/api/v1/servers/alpha/release");
+        var response = node.post("/api/v1/servers/alpha/release");
 
-        assertThat(released.status()).isEqualTo(202);
-        assertThat(released.body().path("explanation").asText()).doesNotContain("quarantined");
+        assertThat(response.status()).isEqualTo(202);
+        assertThat(response.body().path("explanation").asText()).doesNotContain("quarantined");
         assertThat(node.post("/api/v1/servers/alpha/release").status()).as("again").isEqualTo(202);
         assertProblem(node.post("/api/v1/servers/delta/release"), 404, "server-not-found");
         assertProblem(
@@ -103,19 +103,19 @@ class ServerApiTest {
     }
 
     @Test
-    void aServerInMaintenanceTellsWhatIsLeftOnIt() {
-        node.create("web");
-        node.admin.giveBetaAnOlderQemu();
+    void maintenanceStatusIncludesRemainingVms() {
+        node.createVm("web");
+        node.cluster.downgradeBetaQemu();
 
-        var begun = node.post("/api/v1/servers/alpha/maintenance");
+        var enterResponse = node.post("/api/v1/servers/alpha/maintenance");
 
-        assertThat(begun.status()).isEqualTo(202);
-        var maintenance = begun.body().path("maintenance");
+        assertThat(enterResponse.status()).isEqualTo(202);
+        var maintenance = enterResponse.body().path("maintenance");
         assertThat(maintenance.path("empty").asBoolean()).isFalse();
         assertThat(maintenance.path("restartVms").asBoolean()).isFalse();
         assertThat(maintenance.path("remaining").get(0).path("vm").asText()).isEqualTo("web");
         assertThat(maintenance.path("remaining").get(0).path("moves").asBoolean()).isFalse();
-        assertThat(begun.body().path("explanation").asText())
+        assertThat(enterResponse.body().path("explanation").asText())
                 .contains(": 1 ", "1 requiring manual action");
         assertThat(
                         node.post("/api/v1/servers/alpha/maintenance?restartVms=true")
@@ -125,9 +125,9 @@ class ServerApiTest {
                                 .asBoolean())
                 .isTrue();
 
-        var ended = node.post("/api/v1/servers/alpha/activate");
-        assertThat(ended.status()).isEqualTo(202);
-        assertThat(ended.body().path("maintenance").isNull()).isTrue();
+        var exitResponse = node.post("/api/v1/servers/alpha/activate");
+        assertThat(exitResponse.status()).isEqualTo(202);
+        assertThat(exitResponse.body().path("maintenance").isNull()).isTrue();
         assertProblem(
                 node.post("/api/v1/servers/alpha/maintenance?restart=true"),
                 400,
@@ -135,47 +135,47 @@ class ServerApiTest {
         assertProblem(node.post("/api/v1/servers/gamma/maintenance"), 404, "server-not-found");
     }
 
-    private TestNode.Answer confirm(String name, String body) {
+    private TestNode.Response confirmOff(String name, String body) {
         return node.send(
                 "POST", "/api/v1/servers/" + name + "/confirm-off", "application/json", body);
     }
 
     @Test
-    void aPersonConfirmsThatAServerIsOff() {
-        node.admin.alphaAnswers = false;
+    void operatorCanConfirmPowerOff() {
+        node.cluster.isAlphaReachable = false;
 
-        var answer = confirm("alpha", "{\"confirm\": \"alpha\"}");
+        var response = confirmOff("alpha", "{\"confirm\": \"alpha\"}");
 
-        assertThat(answer.status()).isEqualTo(202);
-        assertThat(answer.body().path("explanation").asText())
+        assertThat(response.status()).isEqualTo(202);
+        assertThat(response.body().path("explanation").asText())
                 .contains("as soon as fencing is confirmed");
-        assertThat(node.admin.alpha).isInstanceOf(ServerState.Fencing.class);
+        assertThat(node.cluster.alpha).isInstanceOf(ServerState.Fencing.class);
     }
 
     @Test
-    void aServerThatAnswersIsNotOff() {
+    void rejectsPowerOffConfirmationForRespondingServer() {
         assertProblem(
-                confirm("alpha", "{\"confirm\": \"alpha\"}"), 409, "conflict", "not powered off");
-        assertThat(node.admin.alpha).isInstanceOf(ServerState.Live.class);
+                confirmOff("alpha", "{\"confirm\": \"alpha\"}"), 409, "conflict", "not powered off");
+        assertThat(node.cluster.alpha).isInstanceOf(ServerState.Live.class);
     }
 
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
             value = {"{\"confirm\": \"beta\"} | but got 'beta'", "{} | confirm: missing"})
-    void aConfirmationOfAnotherServerIsRefused(String body, String detail) {
-        node.admin.alphaAnswers = false;
+    void powerOffConfirmationMustRepeatServerName(String body, String detail) {
+        node.cluster.isAlphaReachable = false;
 
-        assertProblem(confirm("alpha", body), 422, "invalid-body", detail);
-        assertThat(node.admin.alpha).isInstanceOf(ServerState.Live.class);
+        assertProblem(confirmOff("alpha", body), 422, "invalid-body", detail);
+        assertThat(node.cluster.alpha).isInstanceOf(ServerState.Live.class);
     }
 
     @Test
-    void aLostVmOfADisarmedClusterWaits() {
-        node.create("web");
+    void disarmedClusterDoesNotFailOverVm() {
+        node.createVm("web");
         disarm("{\"forSeconds\": 60, \"reason\": \"x\"}");
-        node.admin.serversObey = false;
-        node.admin.loseAlpha(new VmName("web"));
+        node.cluster.executesActions = false;
+        node.cluster.failOverFromAlpha(new VmName("web"));
 
         assertThat(node.get("/api/v1/vms/web").body().path("primary").isNull()).isTrue();
     }

@@ -3,7 +3,7 @@ package dev.belay.feature.status;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.http.FakeAdmin;
+import dev.belay.http.FakeCluster;
 import dev.belay.http.TestNode;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
@@ -28,108 +28,108 @@ class EventStreamTest {
     }
 
     @Test
-    void everyEventComesOnceAndInOrderWhileMoreAreWritten() throws Exception {
-        write(250);
-        try (var client = new Client("/api/v1/events/stream?from=1", "")) {
-            client.await(100);
-            write(250);
-            client.await(500);
+    void deliversEachEventOnceAndInOrderDuringWrites() throws Exception {
+        appendEvents(250);
+        try (var client = new SseClient("/api/v1/events/stream?from=1", "")) {
+            client.awaitEvents(100);
+            appendEvents(250);
+            client.awaitEvents(500);
 
             assertThat(client.ids).isEqualTo(LongStream.rangeClosed(1, 500).boxed().toList());
         }
     }
 
     @Test
-    void aClientThatComesBackMissesNothingAndSeesNothingTwice() throws Exception {
-        write(10);
-        List<Long> seen;
-        try (var client = new Client("/api/v1/events/stream?from=1", "")) {
-            client.await(10);
-            seen = new ArrayList<>(client.ids);
+    void reconnectResumesWithoutGapsOrDuplicates() throws Exception {
+        appendEvents(10);
+        List<Long> receivedIds;
+        try (var client = new SseClient("/api/v1/events/stream?from=1", "")) {
+            client.awaitEvents(10);
+            receivedIds = new ArrayList<>(client.ids);
         }
-        write(10);
+        appendEvents(10);
         // As a browser does: the old address, and the last id that it has seen.
-        try (var client = new Client("/api/v1/events/stream?from=1", "" + seen.getLast())) {
-            client.await(10);
-            write(5);
-            client.await(15);
-            seen.addAll(client.ids);
+        try (var client = new SseClient("/api/v1/events/stream?from=1", "" + receivedIds.getLast())) {
+            client.awaitEvents(10);
+            appendEvents(5);
+            client.awaitEvents(15);
+            receivedIds.addAll(client.ids);
         }
 
-        assertThat(seen).isEqualTo(LongStream.rangeClosed(1, 25).boxed().toList());
+        assertThat(receivedIds).isEqualTo(LongStream.rangeClosed(1, 25).boxed().toList());
     }
 
     @Test
-    void withoutAPlaceToStartOnlyNewEventsCome() throws Exception {
-        write(3);
-        try (var client = new Client("/api/v1/events/stream", "")) {
-            Awaitility.await().atMost(Duration.ofSeconds(60)).until(() -> client.heartbeats() > 0);
-            write(1);
-            client.await(1);
+    void streamsOnlyNewEventsWhenNoOffsetIsGiven() throws Exception {
+        appendEvents(3);
+        try (var client = new SseClient("/api/v1/events/stream", "")) {
+            Awaitility.await().atMost(Duration.ofSeconds(60)).until(() -> client.heartbeatCount() > 0);
+            appendEvents(1);
+            client.awaitEvents(1);
 
             assertThat(client.ids).containsExactly(4L);
         }
     }
 
     @Test
-    void oneVmIsFollowedAlone() throws Exception {
-        write(2);
-        node.admin.feed.append("vm|db", new VmEvent.VmStopped(FakeAdmin.START));
-        write(2);
-        node.admin.feed.append("vm|db", new VmEvent.VmStopped(FakeAdmin.START));
-        try (var client = new Client("/api/v1/events/stream?from=1&name=db", "")) {
-            client.await(2);
+    void filtersEventsByVmName() throws Exception {
+        appendEvents(2);
+        node.cluster.feed.append("vm|db", new VmEvent.VmStopped(FakeCluster.START));
+        appendEvents(2);
+        node.cluster.feed.append("vm|db", new VmEvent.VmStopped(FakeCluster.START));
+        try (var client = new SseClient("/api/v1/events/stream?from=1&name=db", "")) {
+            client.awaitEvents(2);
 
             assertThat(client.ids).containsExactly(3L, 6L);
         }
     }
 
     @Test
-    void aQuietStreamBeatsAndALeftOneIsForgotten() throws Exception {
-        try (var client = new Client("/api/v1/events/stream", "")) {
-            Awaitility.await().atMost(Duration.ofSeconds(60)).until(() -> client.heartbeats() >= 2);
-            assertThat(node.admin.feed.listeners).hasSize(1);
+    void sendsHeartbeatsWhileIdleAndRemovesListenerOnDisconnect() throws Exception {
+        try (var client = new SseClient("/api/v1/events/stream", "")) {
+            Awaitility.await().atMost(Duration.ofSeconds(60)).until(() -> client.heartbeatCount() >= 2);
+            assertThat(node.cluster.feed.listeners).hasSize(1);
         }
 
         Awaitility.await()
                 .atMost(Duration.ofSeconds(60))
-                .until(() -> node.admin.feed.listeners.isEmpty());
+                .until(() -> node.cluster.feed.listeners.isEmpty());
     }
 
     @Test
-    void manyClientsSeeTheSameAndASlowOneHoldsUpNobody() throws Exception {
-        var slow =
+    void slowClientDoesNotDelayOtherClients() throws Exception {
+        var unreadResponse =
                 node.client.send(
                         HttpRequest.newBuilder(node.uri().resolve("/api/v1/events/stream?from=1"))
                                 .build(),
                         HttpResponse.BodyHandlers.ofInputStream());
-        var clients = new ArrayList<Client>();
+        var clients = new ArrayList<SseClient>();
         for (int i = 0; i < 20; i++) {
-            clients.add(new Client("/api/v1/events/stream?from=1", ""));
+            clients.add(new SseClient("/api/v1/events/stream?from=1", ""));
         }
-        write(2000);
+        appendEvents(2000);
         for (var client : clients) {
-            client.await(2000);
+            client.awaitEvents(2000);
             assertThat(client.ids).isEqualTo(LongStream.rangeClosed(1, 2000).boxed().toList());
             client.close();
         }
-        slow.body().close();
+        unreadResponse.body().close();
     }
 
-    private void write(int events) {
-        for (int i = 0; i < events; i++) {
-            node.admin.feed.append("vm|web", new VmEvent.VmStopped(FakeAdmin.START));
+    private void appendEvents(int count) {
+        for (int i = 0; i < count; i++) {
+            node.cluster.feed.append("vm|web", new VmEvent.VmStopped(FakeCluster.START));
         }
     }
 
     /** Reads a stream until it is closed. */
-    private final class Client implements AutoCloseable {
+    private final class SseClient implements AutoCloseable {
         final List<Long> ids = Collections.synchronizedList(new ArrayList<>());
         private final List<String> lines = Collections.synchronizedList(new ArrayList<>());
         private final java.io.InputStream body;
-        private final CompletableFuture<Void> reading;
+        private final CompletableFuture<Void> readTask;
 
-        Client(String path, String lastEventId) throws Exception {
+        SseClient(String path, String lastEventId) throws Exception {
             var request = HttpRequest.newBuilder(node.uri().resolve(path));
             if (!lastEventId.isEmpty()) {
                 request.header("Last-Event-ID", lastEventId);
@@ -140,7 +140,7 @@ class EventStreamTest {
             assertThat(response.headers().firstValue("Content-Type").orElse(""))
                     .startsWith("text/event-stream");
             body = response.body();
-            reading =
+            readTask =
                     CompletableFuture.runAsync(this::read, task -> Thread.ofVirtual().start(task));
         }
 
@@ -163,18 +163,18 @@ class EventStreamTest {
             }
         }
 
-        void await(int count) {
+        void awaitEvents(int count) {
             Awaitility.await().atMost(Duration.ofSeconds(30)).until(() -> ids.size() >= count);
         }
 
-        long heartbeats() {
+        long heartbeatCount() {
             return List.copyOf(lines).stream().filter(line -> line.equals(":")).count();
         }
 
         @Override
         public void close() throws Exception {
             body.close();
-            reading.get();
+            readTask.get();
         }
     }
 }

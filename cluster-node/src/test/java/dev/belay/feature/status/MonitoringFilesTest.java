@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 
 /** The dashboard and the alert rules that come with Belay ask for nothing that no node tells. */
 class MonitoringFilesTest {
-    private static final Path FOLDER = Path.of("../deployment/package");
+    private static final Path PACKAGE_DIRECTORY = Path.of("../deployment/package");
     private static final Pattern METRIC = Pattern.compile("\\bbelay_[a-z_]+\\b");
 
     private final TestNode node = new TestNode();
@@ -30,10 +30,10 @@ class MonitoringFilesTest {
     }
 
     /** Those of a cluster in which everything has happened: others have no figures. */
-    private Set<String> told() {
-        node.create("web");
-        node.admin.loseAlpha(new VmName("web"));
-        node.admin.sickenAlpha();
+    private Set<String> exportedMetrics() {
+        node.createVm("web");
+        node.cluster.failOverFromAlpha(new VmName("web"));
+        node.cluster.failAlphaUplink();
         return node.get("/api/v1/metrics")
                 .raw()
                 .body()
@@ -47,33 +47,33 @@ class MonitoringFilesTest {
         return file.findValuesAsText("expr");
     }
 
-    private void assertTold(List<String> expressions) {
-        var asked =
+    private void assertMetricsExported(List<String> expressions) {
+        var usedMetrics =
                 expressions.stream()
                         .flatMap(expression -> METRIC.matcher(expression).results())
-                        .map(found -> found.group())
+                        .map(match -> match.group())
                         .toList();
-        assertThat(asked).hasSizeGreaterThanOrEqualTo(expressions.size());
-        assertThat(told()).containsAll(asked);
+        assertThat(usedMetrics).hasSizeGreaterThanOrEqualTo(expressions.size());
+        assertThat(exportedMetrics()).containsAll(usedMetrics);
     }
 
     @Test
-    void eachMetricOfTheDashboardIsThere() throws IOException {
+    void allDashboardMetricsAreExported() throws IOException {
         var dashboard =
                 new ObjectMapper()
-                        .readTree(Files.readString(FOLDER.resolve("belay-dashboard.json")));
+                        .readTree(Files.readString(PACKAGE_DIRECTORY.resolve("belay-dashboard.json")));
 
         assertThat(dashboard.path("panels").findValuesAsText("title")).doesNotHaveDuplicates();
         assertThat(expressions(dashboard)).hasSameSizeAs(dashboard.path("panels"));
-        assertTold(expressions(dashboard));
+        assertMetricsExported(expressions(dashboard));
     }
 
     @Test
-    void eachMetricOfTheAlertRulesIsThere() throws IOException {
+    void allAlertRuleMetricsAreExported() throws IOException {
         var rules =
-                new YAMLMapper().readTree(Files.readString(FOLDER.resolve("belay-alerts.yaml")));
+                new YAMLMapper().readTree(Files.readString(PACKAGE_DIRECTORY.resolve("belay-alerts.yaml")));
 
         assertThat(rules.findValuesAsText("alert")).hasSameSizeAs(expressions(rules)).isNotEmpty();
-        assertTold(expressions(rules));
+        assertMetricsExported(expressions(rules));
     }
 }

@@ -4,7 +4,7 @@ import static dev.belay.http.ProblemAssert.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.http.FakeAdmin;
+import dev.belay.http.FakeCluster;
 import dev.belay.http.TestNode;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
@@ -26,8 +26,8 @@ class OverviewApiTest {
     }
 
     @Test
-    void allThatAPageShowsComesInOneAnswer() {
-        node.create("web");
+    void returnsWholeOverviewInOneResponse() {
+        node.createVm("web");
 
         var overview = node.get("/api/v1/overview").body();
 
@@ -41,8 +41,8 @@ class OverviewApiTest {
     }
 
     @Test
-    void whatChangedIsThereAtOnce() {
-        node.create("web");
+    void reflectsChangesImmediately() {
+        node.createVm("web");
         node.get("/api/v1/overview");
         node.post("/api/v1/vms/web/stop?kill=true");
 
@@ -53,48 +53,48 @@ class OverviewApiTest {
     }
 
     @Test
-    void aNodeThatMayBeCutOffSaysSo() {
-        node.admin.cutOff = true;
+    void partitionedNodeMarksResponseAsNotCurrent() {
+        node.cluster.isPartitioned = true;
 
-        var answer = node.get("/api/v1/concerns");
+        var response = node.get("/api/v1/concerns");
 
-        assertThat(answer.raw().headers().firstValue("Belay-Current")).hasValue("false");
-        assertThat(answer.body().path("health").asText()).isEqualTo("UNKNOWN");
-        assertThat(answer.body().at("/concerns/0/id").asText()).isEqualTo("votes/cluster");
+        assertThat(response.raw().headers().firstValue("Belay-Current")).hasValue("false");
+        assertThat(response.body().path("health").asText()).isEqualTo("UNKNOWN");
+        assertThat(response.body().at("/concerns/0/id").asText()).isEqualTo("votes/cluster");
     }
 
     @Test
-    void aForecastIsOfANodeThatIsThere() {
-        node.create("web");
+    void whatIfPredictsFailoverAndRejectsUnknownServer() {
+        node.createVm("web");
 
-        var fate = node.get("/api/v1/servers/alpha/what-if").body().at("/fates/0");
+        var prediction = node.get("/api/v1/servers/alpha/what-if").body().at("/fates/0");
 
-        assertThat(fate.path("outcome").asText()).isEqualTo("BOOTS");
-        assertThat(fate.path("server").asText()).isEqualTo("beta");
-        assertThat(node.admin.vms()).as("nothing is done").hasSize(1);
+        assertThat(prediction.path("outcome").asText()).isEqualTo("BOOTS");
+        assertThat(prediction.path("server").asText()).isEqualTo("beta");
+        assertThat(node.cluster.vms()).as("nothing is done").hasSize(1);
         assertProblem(node.get("/api/v1/servers/omega/what-if"), 404, "server-not-found", "omega");
     }
 
     @Test
-    void aDrillShowsForecastAndMeasurementSideBySide() {
+    void drillReportsForecastAndMeasurement() {
         var path = "/api/v1/servers/alpha/drill";
         assertThat(node.get(path).body().path("stage").isNull()).isTrue();
-        node.create("web");
+        node.createVm("web");
 
         assertThat(node.post(path).status()).isEqualTo(202);
-        var cut = node.get(path).body();
-        var over = node.get(path).body();
+        var runningDrill = node.get(path).body();
+        var finishedDrill = node.get(path).body();
 
-        assertThat(cut.path("stage").asText()).isEqualTo("CUT");
-        assertThat(over.path("stage").asText()).isEqualTo("BACK");
-        assertThat(over.path("asForecast").asBoolean()).isTrue();
-        assertThat(over.at("/vms/0/forecast/outcome").asText()).isEqualTo("BOOTS");
-        assertThat(over.at("/vms/0/measured/outcome").asText()).isEqualTo("BOOTS");
-        assertThat(over.at("/vms/0/measured/server").asText()).isEqualTo("beta");
+        assertThat(runningDrill.path("stage").asText()).isEqualTo("CUT");
+        assertThat(finishedDrill.path("stage").asText()).isEqualTo("BACK");
+        assertThat(finishedDrill.path("asForecast").asBoolean()).isTrue();
+        assertThat(finishedDrill.at("/vms/0/forecast/outcome").asText()).isEqualTo("BOOTS");
+        assertThat(finishedDrill.at("/vms/0/measured/outcome").asText()).isEqualTo("BOOTS");
+        assertThat(finishedDrill.at("/vms/0/measured/server").asText()).isEqualTo("beta");
     }
 
     @Test
-    void aDrillIsRefusedThatWouldKeepAVmDown() {
+    void refusesDrillThatWouldLeaveVmDown() {
         node.send(
                 "POST",
                 "/api/v1/vms",
@@ -107,29 +107,29 @@ class OverviewApiTest {
     }
 
     @Test
-    void aPageIsToldWhenToLookAgainAndThatTheNodeIsThere() throws Exception {
+    void changeStreamSendsHeartbeatsAndChangeNotifications() throws Exception {
         var request = HttpRequest.newBuilder(node.uri().resolve("/api/v1/changes")).build();
         try (var body = node.client.send(request, BodyHandlers.ofInputStream()).body();
-                var lines =
+                var reader =
                         new BufferedReader(new InputStreamReader(body, StandardCharsets.UTF_8))) {
-            var first = next(lines);
-            assertThat(next(lines)).as("a sign of life").isEqualTo(first);
-            node.admin.feed.append("vm|web", new VmEvent.VmStopped(FakeAdmin.START));
-            assertThat(next(lines)).isNotEqualTo(first).contains("\"current\":true");
+            var firstMessage = nextDataLine(reader);
+            assertThat(nextDataLine(reader)).as("a sign of life").isEqualTo(firstMessage);
+            node.cluster.feed.append("vm|web", new VmEvent.VmStopped(FakeCluster.START));
+            assertThat(nextDataLine(reader)).isNotEqualTo(firstMessage).contains("\"current\":true");
         }
     }
 
-    private static String next(BufferedReader lines) throws Exception {
-        var line = lines.readLine();
+    private static String nextDataLine(BufferedReader reader) throws Exception {
+        var line = reader.readLine();
         while (!line.startsWith("data:")) {
-            line = lines.readLine();
+            line = reader.readLine();
         }
         return line;
     }
 
     @Test
-    void metricsTellTheSameStory() {
-        node.create("web");
+    void exportsVmMetricsUnlessNodeIsPartitioned() {
+        node.createVm("web");
 
         assertThat(node.get("/api/v1/metrics").raw().body())
                 .contains(
@@ -141,7 +141,7 @@ class OverviewApiTest {
                         "belay_lease_renewal_seconds_bucket{le=\"+Inf\"} 2",
                         "belay_journal_append_seconds_count 0");
 
-        node.admin.cutOff = true;
+        node.cluster.isPartitioned = true;
         assertThat(node.get("/api/v1/metrics").raw().body())
                 .as("old figures")
                 .doesNotContain("belay_vm_up{");

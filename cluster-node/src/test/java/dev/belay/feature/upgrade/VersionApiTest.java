@@ -18,7 +18,7 @@ class VersionApiTest {
     }
 
     @Test
-    void anUpdateIsFinishedAtOnce() {
+    void finishingUpdateRaisesClusterVersionImmediately() {
         assertThat(node.get("/api/v1/cluster/version").body().toString())
                 .isEqualTo(
                         "{\"version\":1,\"next\":2,\"since\":\"2026-11-01T12:00:00Z\",\"due\":\"2026-11-01T12:10:00Z\",\"nodes\":["
@@ -26,17 +26,17 @@ class VersionApiTest {
                                 + "{\"name\":\"beta\",\"release\":\"0.3\",\"speaks\":[1,2]},"
                                 + "{\"name\":\"witness\",\"release\":null,\"speaks\":[]}],\"clusterId\":\"a\"}");
 
-        var answer = node.post("/api/v1/cluster/version/finish");
+        var response = node.post("/api/v1/cluster/version/finish");
 
-        assertThat(answer.status()).isEqualTo(200);
-        assertThat(answer.body().path("version").asInt()).isEqualTo(ClusterVersion.NEWEST);
-        assertThat(answer.body().path("next").isNull()).isTrue();
-        assertThat(node.get("/api/v1/cluster/version").body()).isEqualTo(answer.body());
+        assertThat(response.status()).isEqualTo(200);
+        assertThat(response.body().path("version").asInt()).isEqualTo(ClusterVersion.NEWEST);
+        assertThat(response.body().path("next").isNull()).isTrue();
+        assertThat(node.get("/api/v1/cluster/version").body()).isEqualTo(response.body());
     }
 
     @Test
-    void anUpdateIsNotFinishedWhileANodeIsOld() {
-        node.admin.betaIsOld = true;
+    void refusesToFinishWhileNodeRunsOldRelease() {
+        node.cluster.betaRunsOldRelease = true;
 
         assertThat(node.get("/api/v1/cluster/version").body().path("nodes").path(1).toString())
                 .isEqualTo("{\"name\":\"beta\",\"release\":null,\"speaks\":[1]}");

@@ -15,7 +15,7 @@ class AddressConflictsTest {
     private static final VmSpec WEB = vm("web", "br0", "52:54:00:00:00:01", "192.0.2.7");
 
     @Test
-    void areToldOfOnTheSameBridgeOnly() {
+    void warnsAboutConflictsOnlyOnSameBridge() {
         assertThat(warnings(vm("two", "br0", "52:54:00:00:00:02", "192.0.2.7")))
                 .singleElement()
                 .asString()

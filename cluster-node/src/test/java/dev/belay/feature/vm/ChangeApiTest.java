@@ -6,16 +6,16 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.http.Caller;
 import dev.belay.http.Endpoint;
-import dev.belay.http.FakeAdmin;
-import dev.belay.http.Gate;
-import dev.belay.http.Limits;
+import dev.belay.http.FakeCluster;
+import dev.belay.http.SharedTokenAuth;
+import dev.belay.http.ApiLimits;
 import dev.belay.http.TestNode;
-import dev.belay.http.TestNode.Answer;
+import dev.belay.http.TestNode.Response;
 import dev.belay.model.Epoch;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.replica.DiskFile;
-import dev.belay.server.ServerDesk;
+import dev.belay.server.ServerQueryHandler;
 import dev.belay.spec.SpecFields;
 import java.time.Instant;
 import java.util.List;
@@ -28,8 +28,8 @@ import org.junit.jupiter.api.Timeout;
 /** VMs that change, and disks that outlive them. */
 @Timeout(300)
 class ChangeApiTest {
-    private static final String ALL = "/api/v1/vms";
-    private static final String WEB = ALL + "/web";
+    private static final String VMS_PATH = "/api/v1/vms";
+    private static final String WEB_PATH = VMS_PATH + "/web";
     private final TestNode node = new TestNode();
 
     @AfterEach
@@ -46,172 +46,172 @@ class ChangeApiTest {
                 .formatted(memoryMiB, diskMiB);
     }
 
-    private Answer yaml(String method, String path, String body) {
+    private Response sendYaml(String method, String path, String body) {
         return node.send(method, path, "application/yaml", body);
     }
 
-    private Answer create(String query) {
-        return yaml("POST", ALL + query, spec(128, 64));
+    private Response create(String query) {
+        return sendYaml("POST", VMS_PATH + query, spec(128, 64));
     }
 
-    private static String detail(Answer answer) {
-        return answer.body().path("detail").asText();
+    private static String detail(Response response) {
+        return response.body().path("detail").asText();
     }
 
     @Test
-    void aStoppedVmGetsAnotherSpecification() {
+    void replacesSpecOfStoppedVm() {
         create("");
-        assertThat(node.post(WEB + "/stop").status()).isEqualTo(202);
+        assertThat(node.post(WEB_PATH + "/stop").status()).isEqualTo(202);
 
-        var changed = yaml("PUT", WEB, spec(256, 128));
-        assertThat(changed.status()).isEqualTo(202);
-        assertThat(changed.body().path("memoryMiB").asInt()).isEqualTo(256);
-        assertThat(changed.body().at("/disks/0/sizeMiB").asInt()).isEqualTo(128);
-        assertThat(yaml("PUT", ALL, spec(512, 128)).body().path("memoryMiB").asInt())
+        var response = sendYaml("PUT", WEB_PATH, spec(256, 128));
+        assertThat(response.status()).isEqualTo(202);
+        assertThat(response.body().path("memoryMiB").asInt()).isEqualTo(256);
+        assertThat(response.body().at("/disks/0/sizeMiB").asInt()).isEqualTo(128);
+        assertThat(sendYaml("PUT", VMS_PATH, spec(512, 128)).body().path("memoryMiB").asInt())
                 .isEqualTo(512);
     }
 
     @Test
-    void aSpecificationInAListChangesTheLevelToo() {
+    void appliesLevelWhenSpecIsWrappedInList() {
         create("?start=false");
         var list =
                 "[{name: web, memoryMiB: 128, level: component, disks: [{name: root, kind: mirrored, sizeMiB: 64}]}]";
 
-        assertThat(yaml("PUT", WEB, list).body().path("level").asText()).isEqualTo("COMPONENT");
+        assertThat(sendYaml("PUT", WEB_PATH, list).body().path("level").asText()).isEqualTo("COMPONENT");
     }
 
     @Test
-    void whatNeedsAStopIsRefusedWithTheWayThere() {
+    void refusesMemoryChangeWhileVmIsRunning() {
         create("");
-        var refused = yaml("PUT", WEB, spec(256, 64));
-        assertThat(refused.status()).isEqualTo(409);
-        assertThat(detail(refused)).contains("its memory", "belay vm stop web");
+        var refusal = sendYaml("PUT", WEB_PATH, spec(256, 64));
+        assertThat(refusal.status()).isEqualTo(409);
+        assertThat(detail(refusal)).contains("its memory", "belay vm stop web");
     }
 
     @Test
-    void singleThingsChangeAndTheOthersStay() {
+    void patchChangesOnlyGivenFields() {
         create("?start=false");
-        var changed =
+        var response =
                 node.send(
                         "PATCH",
-                        WEB,
+                        WEB_PATH,
                         "application/json",
                         "{\"cpus\": 3, \"disks\": [{\"name\": \"root\", \"sizeMiB\": 99}]}");
-        assertThat(changed.status()).isEqualTo(202);
-        assertThat(changed.body().path("cpus").asInt()).isEqualTo(3);
-        assertThat(changed.body().path("memoryMiB").asInt()).isEqualTo(128);
-        assertThat(changed.body().at("/disks/0/sizeMiB").asInt()).isEqualTo(99);
+        assertThat(response.status()).isEqualTo(202);
+        assertThat(response.body().path("cpus").asInt()).isEqualTo(3);
+        assertThat(response.body().path("memoryMiB").asInt()).isEqualTo(128);
+        assertThat(response.body().at("/disks/0/sizeMiB").asInt()).isEqualTo(99);
 
-        var unknown = yaml("PATCH", WEB, "disks: [{name: data, sizeMiB: 99}]");
-        assertThat(unknown.status()).isEqualTo(422);
-        assertThat(detail(unknown)).contains("no disk 'data'", "root");
+        var refusal = sendYaml("PATCH", WEB_PATH, "disks: [{name: data, sizeMiB: 99}]");
+        assertThat(refusal.status()).isEqualTo(422);
+        assertThat(detail(refusal)).contains("no disk 'data'", "root");
     }
 
     @Test
-    void aMediumComesAndGoesWhileItRuns() {
-        var drive = WEB + "/cdroms/install";
-        yaml("POST", ALL, spec(128, 64) + "cdroms: [{name: install}]");
+    void insertsAndEjectsIsoWhileVmRuns() {
+        var cdromPath = WEB_PATH + "/cdroms/install";
+        sendYaml("POST", VMS_PATH, spec(128, 64) + "cdroms: [{name: install}]");
 
-        var inserted = yaml("PUT", drive, "image: /srv/a.iso");
-        assertThat(inserted.status()).isEqualTo(202);
-        assertThat(inserted.body().at("/cdroms/0/image").asText()).isEqualTo("/srv/a.iso");
-        assertThat(node.send("DELETE", drive, "", "").body().at("/cdroms/0/image").isNull())
+        var response = sendYaml("PUT", cdromPath, "image: /srv/a.iso");
+        assertThat(response.status()).isEqualTo(202);
+        assertThat(response.body().at("/cdroms/0/image").asText()).isEqualTo("/srv/a.iso");
+        assertThat(node.send("DELETE", cdromPath, "", "").body().at("/cdroms/0/image").isNull())
                 .isTrue();
 
-        var missing = "The medium of the drive 'install' /srv/b.iso is not on this server.";
-        node.admin.obstacles =
+        var missingIsoMessage = "The medium of the drive 'install' /srv/b.iso is not on this server.";
+        node.cluster.eligibilityProblems =
                 Map.of(
                         new ServerName("alpha"),
-                        List.of(missing),
+                        List.of(missingIsoMessage),
                         new ServerName("beta"),
                         List.of());
-        var refused = yaml("PUT", drive, "image: /srv/b.iso");
-        assertThat(refused.status()).isEqualTo(422);
-        assertThat(detail(refused)).contains("Cannot insert", "server alpha", missing);
-        assertThat(detail(yaml("PUT", drive, "image: b.iso"))).contains("absolute");
-        assertThat(detail(yaml("PUT", drive, "{}"))).contains("image: missing");
-        assertThat(detail(yaml("PUT", WEB + "/cdroms/cd", "image: /srv/a.iso")))
+        var refusal = sendYaml("PUT", cdromPath, "image: /srv/b.iso");
+        assertThat(refusal.status()).isEqualTo(422);
+        assertThat(detail(refusal)).contains("Cannot insert", "server alpha", missingIsoMessage);
+        assertThat(detail(sendYaml("PUT", cdromPath, "image: b.iso"))).contains("absolute");
+        assertThat(detail(sendYaml("PUT", cdromPath, "{}"))).contains("image: missing");
+        assertThat(detail(sendYaml("PUT", WEB_PATH + "/cdroms/cd", "image: /srv/a.iso")))
                 .contains("no CD drive 'cd'", "install");
     }
 
     /** Only its files tell how large a disk is that began as an image. */
     @Test
-    void aSizeInPlaceOfAnImageIsNoSmaller() {
-        var image = spec(128, 64).replace("sizeMiB: 64", "image: /srv/web.raw");
-        assertThat(yaml("POST", ALL, image).status()).isEqualTo(201);
-        assertThat(node.post(WEB + "/stop").status()).isEqualTo(202);
-        assertThat(detail(yaml("PUT", WEB, spec(128, 64)))).contains("determine the size");
+    void refusesToShrinkDiskCreatedFromImage() {
+        var imageSpec = spec(128, 64).replace("sizeMiB: 64", "image: /srv/web.raw");
+        assertThat(sendYaml("POST", VMS_PATH, imageSpec).status()).isEqualTo(201);
+        assertThat(node.post(WEB_PATH + "/stop").status()).isEqualTo(202);
+        assertThat(detail(sendYaml("PUT", WEB_PATH, spec(128, 64)))).contains("determine the size");
 
-        node.admin.files.add(file("/legs/web/root.raw", false, 1));
-        var smaller = yaml("PUT", WEB, spec(128, 63));
-        assertThat(smaller.status()).isEqualTo(409);
-        assertThat(detail(smaller)).contains("'root'", "64 MiB", "Nothing was changed");
+        node.cluster.diskFiles.add(diskFile("/legs/web/root.raw", false, 1));
+        var shrinkResponse = sendYaml("PUT", WEB_PATH, spec(128, 63));
+        assertThat(shrinkResponse.status()).isEqualTo(409);
+        assertThat(detail(shrinkResponse)).contains("'root'", "64 MiB", "Nothing was changed");
 
-        node.send("DELETE", WEB + "?force=true", "", "");
-        var heir = yaml("POST", ALL + "?disks=kept", spec(128, 63));
-        assertThat(detail(heir)).contains("'root'", "64 MiB", "Nothing was changed");
-        assertThat(yaml("POST", ALL + "?disks=kept&start=false", image).status()).isEqualTo(201);
-        assertThat(yaml("PUT", WEB, spec(128, 64)).status()).isEqualTo(202);
+        node.send("DELETE", WEB_PATH + "?force=true", "", "");
+        var reuseResponse = sendYaml("POST", VMS_PATH + "?disks=kept", spec(128, 63));
+        assertThat(detail(reuseResponse)).contains("'root'", "64 MiB", "Nothing was changed");
+        assertThat(sendYaml("POST", VMS_PATH + "?disks=kept&start=false", imageSpec).status()).isEqualTo(201);
+        assertThat(sendYaml("PUT", WEB_PATH, spec(128, 64)).status()).isEqualTo(202);
     }
 
     @Test
-    void aVmKeepsItsNameAndHasToExist() {
-        assertThat(yaml("PUT", WEB, spec(128, 64)).status()).isEqualTo(404);
+    void refusesRenameAndUnknownVm() {
+        assertThat(sendYaml("PUT", WEB_PATH, spec(128, 64)).status()).isEqualTo(404);
         create("");
-        var other = yaml("PUT", ALL + "/shop", spec(128, 64));
-        assertThat(other.status()).isEqualTo(422);
-        assertThat(detail(other)).contains("name:", "'shop'", "renamed");
+        var response = sendYaml("PUT", VMS_PATH + "/shop", spec(128, 64));
+        assertThat(response.status()).isEqualTo(422);
+        assertThat(detail(response)).contains("name:", "'shop'", "renamed");
     }
 
     @Test
-    void whoeverCreatesItAgainLearnsHowToChangeIt() {
+    void creatingExistingVmSuggestsChangeCommand() {
         create("");
-        var again = yaml("POST", ALL, spec(256, 64));
-        assertThat(again.status()).isEqualTo(409);
-        assertThat(again.body().path("hint").asText()).contains("belay vm change -f");
+        var response = sendYaml("POST", VMS_PATH, spec(256, 64));
+        assertThat(response.status()).isEqualTo(409);
+        assertThat(response.body().path("hint").asText()).contains("belay vm change -f");
     }
 
     @Test
-    void aNewVmSaysWhichOldDisksAreKeptAndGoesOnWithThem() {
+    void createWarnsAboutOrphanedDisksAndCanReuseThem() {
         create("");
-        node.send("DELETE", WEB + "?force=true", "", "");
+        node.send("DELETE", WEB_PATH + "?force=true", "", "");
 
-        var anew = create("");
-        assertThat(anew.status()).isEqualTo(201);
-        assertThat(anew.body().path("warnings").toString())
+        var recreateResponse = create("");
+        assertThat(recreateResponse.status()).isEqualTo(201);
+        assertThat(recreateResponse.body().path("warnings").toString())
                 .contains("orphaned disks: root", "alpha", "--with-old-disks=e2");
 
-        node.send("DELETE", WEB + "?force=true", "", "");
+        node.send("DELETE", WEB_PATH + "?force=true", "", "");
         assertThat(detail(create("?disks=kept"))).contains("Select one", "e2 (root", "e4 (root");
-        var heir = create("?disks=e2");
-        assertThat(heir.status()).isEqualTo(201);
-        assertThat(heir.body().path("warnings").toString()).doesNotContain("--with-old-disks");
+        var reuseResponse = create("?disks=e2");
+        assertThat(reuseResponse.status()).isEqualTo(201);
+        assertThat(reuseResponse.body().path("warnings").toString()).doesNotContain("--with-old-disks");
         assertThat(create("?disks=old").status()).isEqualTo(400);
     }
 
     @Test
-    void aVmOfAnotherNameGoesOnWithTheDisks() {
+    void vmWithDifferentNameCanInheritDisks() {
         create("");
-        var shop = spec(128, 64).replace("name: web", "name: shop");
-        var early = yaml("POST", ALL + "?of=web", shop);
-        assertThat(early.status()).isEqualTo(409);
-        assertThat(detail(early)).contains("'web'", "needs its disks");
+        var shopSpec = spec(128, 64).replace("name: web", "name: shop");
+        var refusal = sendYaml("POST", VMS_PATH + "?of=web", shopSpec);
+        assertThat(refusal.status()).isEqualTo(409);
+        assertThat(detail(refusal)).contains("'web'", "needs its disks");
 
-        node.send("DELETE", WEB + "?force=true", "", "");
-        node.admin.files.add(file("/legs/web/root.raw", false, 1));
-        assertThat(yaml("POST", ALL + "?of=web&start=false", shop).status()).isEqualTo(201);
+        node.send("DELETE", WEB_PATH + "?force=true", "", "");
+        node.cluster.diskFiles.add(diskFile("/legs/web/root.raw", false, 1));
+        assertThat(sendYaml("POST", VMS_PATH + "?of=web&start=false", shopSpec).status()).isEqualTo(201);
         assertThat(disks().findValuesAsText("free")).containsExactly("false");
         assertThat(disks().findValuesAsText("explanation").getFirst())
                 .contains("'shop'", "when it starts");
     }
 
-    private static DiskFile file(String path, boolean aside, long began) {
+    private static DiskFile diskFile(String path, boolean isSetAside, long firstEpoch) {
         return new DiskFile(
                 new VmName("web"),
                 "root",
                 path,
-                aside,
-                Optional.of(new Epoch(began)),
+                isSetAside,
+                Optional.of(new Epoch(firstEpoch)),
                 64,
                 1,
                 Instant.EPOCH,
@@ -222,56 +222,56 @@ class ChangeApiTest {
         return node.get("/api/v1/disks").body();
     }
 
-    private Answer remove(String path) {
+    private Response remove(String path) {
         return node.send("DELETE", "/api/v1/disks?server=alpha&path=" + path, "", "");
     }
 
     @Test
-    void onlyWhatNoVmNeedsIsRemoved() {
+    void removesOnlyUnusedDisks() {
         create("");
-        node.send("DELETE", WEB + "?force=true", "", "");
+        node.send("DELETE", WEB_PATH + "?force=true", "", "");
         create("");
-        node.admin.files.add(file("/legs/web/root.raw", false, 3));
-        node.admin.files.add(file("/legs/web.before-e2/root.raw", true, 1));
+        node.cluster.diskFiles.add(diskFile("/legs/web/root.raw", false, 3));
+        node.cluster.diskFiles.add(diskFile("/legs/web.before-e2/root.raw", true, 1));
 
         assertThat(disks().path("silent").toString()).isEqualTo("[\"beta\"]");
         assertThat(disks().findValuesAsText("free")).containsExactly("true", "false");
         assertThat(disks().findValuesAsText("newest")).containsExactly("true", "true");
 
-        var own = remove("/legs/web/root.raw");
-        assertThat(own.status()).isEqualTo(409);
-        assertThat(detail(own)).contains("In use by VM 'web'", "Nothing was removed");
+        var refusal = remove("/legs/web/root.raw");
+        assertThat(refusal.status()).isEqualTo(409);
+        assertThat(detail(refusal)).contains("In use by VM 'web'", "Nothing was removed");
         assertThat(remove("/legs/web.before-e2/root.raw").status()).isEqualTo(200);
         assertThat(remove("/legs/web.before-e2/root.raw").status()).isEqualTo(404);
-        assertThat(node.admin.files).hasSize(1);
+        assertThat(node.cluster.diskFiles).hasSize(1);
     }
 
     /** A node that is cut off may know of a deletion, and not of the VM that came after. */
     @Test
-    void whatIsNotKnownForCertainIsNotFree() {
+    void partitionedNodeTreatsAllDisksAsInUse() {
         create("");
-        node.send("DELETE", WEB + "?force=true", "", "");
-        node.admin.files.add(file("/legs/web/root.raw", false, 1));
+        node.send("DELETE", WEB_PATH + "?force=true", "", "");
+        node.cluster.diskFiles.add(diskFile("/legs/web/root.raw", false, 1));
         assertThat(disks().findValuesAsText("free")).containsExactly("true");
-        node.admin.cutOff = true;
+        node.cluster.isPartitioned = true;
         assertThat(disks().findValuesAsText("free")).containsExactly("false");
         assertThat(remove("/legs/web/root.raw").status()).isEqualTo(409);
     }
 
     /** Whoever raised it since would lose that without a word. */
     @Test
-    void aFileWithoutALevelLeavesThatAsItIs() {
-        assertThat(yaml("POST", ALL, spec(128, 64)).status()).isEqualTo(201);
+    void specWithoutLevelKeepsCurrentLevel() {
+        assertThat(sendYaml("POST", VMS_PATH, spec(128, 64)).status()).isEqualTo(201);
         node.post("/api/v1/vms/web/protect?level=component");
 
         assertThat(
-                        yaml("PUT", WEB, spec(128, 64) + "\npriority: 7\n")
+                        sendYaml("PUT", WEB_PATH, spec(128, 64) + "\npriority: 7\n")
                                 .body()
                                 .path("level")
                                 .asText())
                 .isEqualTo("COMPONENT");
         assertThat(
-                        yaml("PUT", WEB, spec(128, 64) + "\nlevel: restart\n")
+                        sendYaml("PUT", WEB_PATH, spec(128, 64) + "\nlevel: restart\n")
                                 .body()
                                 .path("level")
                                 .asText())
@@ -280,26 +280,26 @@ class ChangeApiTest {
 
     @Test
     void sizesMayHaveAUnit() {
-        assertThat(yaml("POST", ALL + "?start=false", spec(128, 64)).status()).isEqualTo(201);
+        assertThat(sendYaml("POST", VMS_PATH + "?start=false", spec(128, 64)).status()).isEqualTo(201);
 
-        assertThat(yaml("PATCH", WEB, "memoryMiB: 1G").body().path("memoryMiB").asInt())
+        assertThat(sendYaml("PATCH", WEB_PATH, "memoryMiB: 1G").body().path("memoryMiB").asInt())
                 .isEqualTo(1024);
     }
 
     @Test
-    void onlyNewVmsLoseVapic() {
+    void disablesVapicByDefaultOnlyForNewVms() {
         create("?start=false");
-        node.admin.finish();
+        node.cluster.finishUpgrade();
 
-        var changed = yaml("PUT", WEB, spec(256, 64));
-        assertThat(changed.status()).isEqualTo(202);
-        assertThat(changed.body().has("vapic")).isFalse();
-        assertThat(yaml("PUT", WEB, spec(256, 64) + "vapic: no").body().path("vapic").asText())
+        var response = sendYaml("PUT", WEB_PATH, spec(256, 64));
+        assertThat(response.status()).isEqualTo(202);
+        assertThat(response.body().has("vapic")).isFalse();
+        assertThat(sendYaml("PUT", WEB_PATH, spec(256, 64) + "vapic: no").body().path("vapic").asText())
                 .isEqualTo("false");
-        assertThat(yaml("PUT", WEB, spec(128, 64)).body().path("vapic").asText())
+        assertThat(sendYaml("PUT", WEB_PATH, spec(128, 64)).body().path("vapic").asText())
                 .isEqualTo("false");
         assertThat(
-                        yaml("POST", ALL, spec(128, 64).replace("web", "fresh"))
+                        sendYaml("POST", VMS_PATH, spec(128, 64).replace("web", "fresh"))
                                 .body()
                                 .path("vapic")
                                 .asText())
@@ -307,38 +307,38 @@ class ChangeApiTest {
     }
 
     @Test
-    void aDiskDoesNotGrowDuringABackupOrBeyondItsServer() {
+    void refusesDiskGrowthDuringBackupOrBeyondCapacity() {
         create("");
-        node.admin.storage = new ServerDesk.StorageTold(true, Optional.empty());
-        assertThat(detail(yaml("PUT", WEB, spec(128, 99)))).contains("in progress");
-        node.admin.answersAboutStorage = false;
-        assertThat(detail(yaml("PUT", WEB, spec(128, 99)))).contains("may be backing up");
-        node.admin.answersAboutStorage = true;
+        node.cluster.storageStatus = new ServerQueryHandler.StorageStatusResponse(true, Optional.empty());
+        assertThat(detail(sendYaml("PUT", WEB_PATH, spec(128, 99)))).contains("in progress");
+        node.cluster.respondsToStorageQueries = false;
+        assertThat(detail(sendYaml("PUT", WEB_PATH, spec(128, 99)))).contains("may be backing up");
+        node.cluster.respondsToStorageQueries = true;
 
-        node.admin.storage = new ServerDesk.StorageTold(false, Optional.empty());
-        node.admin.obstacles =
-                Map.of(FakeAdmin.ALPHA, List.of("It is too large."), FakeAdmin.BETA, List.of());
-        assertThat(detail(yaml("PUT", WEB, spec(128, 99)))).contains("on alpha", "too large");
-        assertThat(node.get(WEB).body().at("/disks/0/sizeMiB").asInt()).isEqualTo(64);
+        node.cluster.storageStatus = new ServerQueryHandler.StorageStatusResponse(false, Optional.empty());
+        node.cluster.eligibilityProblems =
+                Map.of(FakeCluster.ALPHA, List.of("It is too large."), FakeCluster.BETA, List.of());
+        assertThat(detail(sendYaml("PUT", WEB_PATH, spec(128, 99)))).contains("on alpha", "too large");
+        assertThat(node.get(WEB_PATH).body().at("/disks/0/sizeMiB").asInt()).isEqualTo(64);
     }
 
     @Test
-    void aRevertThatCouldNotFinishLeavesTheVmRunning() {
+    void rejectedRevertLeavesVmRunning() {
         create("");
-        var vm = node.admin.vms().getFirst();
+        var vm = node.cluster.vms().getFirst();
         var api =
-                node.admin.context(
-                        Limits.DEFAULT,
-                        new Endpoint("127.0.0.1", 0, new Gate(Optional.empty()), Optional.empty()));
-        var saved = SpecFields.of(vm.vm().spec());
-        saved.withObject("/disks/0").put("image", "/backup/root.raw");
-        Runnable revert = () -> new VmRestorer(api, Caller.ROOT).revert(vm, saved, 64 << 20);
+                node.cluster.context(
+                        ApiLimits.DEFAULT,
+                        new Endpoint("127.0.0.1", 0, new SharedTokenAuth(Optional.empty()), Optional.empty()));
+        var savedSpec = SpecFields.of(vm.vm().spec());
+        savedSpec.withObject("/disks/0").put("image", "/backup/root.raw");
+        Runnable revert = () -> new VmRestorer(api, Caller.ROOT).revert(vm, savedSpec, 64 << 20);
 
-        node.admin.storage = new ServerDesk.StorageTold(false, Optional.of(1L << 20));
+        node.cluster.storageStatus = new ServerQueryHandler.StorageStatusResponse(false, Optional.of(1L << 20));
         assertThatThrownBy(revert::run).hasMessageContaining("need 64 MiB");
-        node.admin.storage = new ServerDesk.StorageTold(false, Optional.empty());
-        node.admin.obstacles = Map.of();
+        node.cluster.storageStatus = new ServerQueryHandler.StorageStatusResponse(false, Optional.empty());
+        node.cluster.eligibilityProblems = Map.of();
         assertThatThrownBy(revert::run).hasMessageContaining("could not start");
-        assertThat(node.admin.vms()).containsExactly(vm);
+        assertThat(node.cluster.vms()).containsExactly(vm);
     }
 }

@@ -2,13 +2,13 @@ package dev.belay.feature.vm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmHistory;
+import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.vm.ConsoleSelection.Console;
-import dev.belay.model.Desired;
+import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
@@ -28,28 +28,28 @@ class ConsoleSelectionTest {
     private static final VmSpec SPEC = VmSpec.of(WEB, 256).withPriority(0);
     private static final Vm VM =
             ((VmState.Present)
-                            VmHistory.apply(
-                                    VmHistory.NEW,
-                                    new VmEvent.VmCreated(Instant.EPOCH, SPEC, Desired.RUNNING)))
+                            VmEventHandler.apply(
+                                    VmEventHandler.INITIAL_STATE,
+                                    new VmEvent.VmCreated(Instant.EPOCH, SPEC, DesiredState.RUNNING)))
                     .vm();
 
-    private static Optional<Console> last(VmState.Present vm, Map<ServerName, ConsoleLog> logs) {
-        return ConsoleSelection.newest(logs, Rights.right(vm).map(RunRight::server));
+    private static Optional<Console> select(VmState.Present vm, Map<ServerName, ConsoleLog> logs) {
+        return ConsoleSelection.newest(logs, RunRights.current(vm).map(RunRight::server));
     }
 
     @Test
-    void theServerThatRunsItIsHeardThenTheLastThatDid() {
-        var both =
+    void prefersLogOfCurrentServerOverNewestLog() {
+        var logs =
                 Map.of(
                         ALPHA, new ConsoleLog(new Epoch(1), "first"),
                         BRAVO, new ConsoleLog(new Epoch(2), "second copy"));
-        var runs =
+        var runningVm =
                 new VmState.Running(VM, new RunRight(WEB, new Epoch(1), ALPHA, new Incarnation(1)));
 
-        assertThat(last(runs, both)).hasValue(new Console(ALPHA, "first"));
-        assertThat(last(new VmState.Stopped(VM), both)).hasValue(new Console(BRAVO, "second copy"));
-        assertThat(last(runs, Map.of(BRAVO, both.get(BRAVO))))
+        assertThat(select(runningVm, logs)).hasValue(new Console(ALPHA, "first"));
+        assertThat(select(new VmState.Stopped(VM), logs)).hasValue(new Console(BRAVO, "second copy"));
+        assertThat(select(runningVm, Map.of(BRAVO, logs.get(BRAVO))))
                 .hasValue(new Console(BRAVO, "second copy"));
-        assertThat(last(runs, Map.of())).isEmpty();
+        assertThat(select(runningVm, Map.of())).isEmpty();
     }
 }

@@ -6,11 +6,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.http.TestNode;
-import dev.belay.input.Addresses;
+import dev.belay.input.NicAddresses;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Firmware;
-import dev.belay.model.GuestSystem;
+import dev.belay.model.GuestOs;
 import dev.belay.model.Hardware;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
@@ -26,14 +26,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class HardwareApiTest {
-    private static final String WEB = "/api/v1/vms/web";
-    private static final String WINDOWS = ", system: windows, firmware: uefi";
+    private static final String WEB_PATH = "/api/v1/vms/web";
+    private static final String WINDOWS_FIELDS = ", system: windows, firmware: uefi";
 
     private final TestNode node = new TestNode();
 
     @BeforeEach
-    void finishUpdate() {
-        node.admin.finish();
+    void finishClusterUpdate() {
+        node.cluster.finishUpgrade();
     }
 
     @AfterEach
@@ -41,7 +41,7 @@ class HardwareApiTest {
         node.close();
     }
 
-    private TestNode.Answer send(String method, String path, String fields) {
+    private TestNode.Response send(String method, String path, String fields) {
         return node.send(
                 method,
                 path,
@@ -51,16 +51,16 @@ class HardwareApiTest {
     }
 
     private JsonNode create(String fields) {
-        var answer = send("POST", "/api/v1/vms?start=false", fields);
-        assertThat(answer.status()).as(answer.raw().body()).isEqualTo(201);
-        return answer.body();
+        var response = send("POST", "/api/v1/vms?start=false", fields);
+        assertThat(response.status()).as(response.raw().body()).isEqualTo(201);
+        return response.body();
     }
 
     @Test
-    void aUuidThatIsInUseGetsAWarning() {
+    void warnsAboutDuplicateUuid() {
         var uuid = create("").path("uuid").asText();
 
-        var twin =
+        var duplicate =
                 node.send(
                         "POST",
                         "/api/v1/vms?start=false",
@@ -68,12 +68,12 @@ class HardwareApiTest {
                         "{name: twin, memoryMiB: 64, uuid: %s, disks: [{name: root, kind: mirrored, sizeMiB: 8}]}"
                                 .formatted(uuid));
 
-        assertThat(twin.body().path("warnings").toString())
+        assertThat(duplicate.body().path("warnings").toString())
                 .contains("UUID is also used by VM 'web'");
     }
 
     @Test
-    void aNewVmStoresItsCpuLevelUuidAndRng() {
+    void newVmGetsCpuLevelAndUuidAndRngDevice() {
         var vm = create("");
 
         assertThat(vm.path("cpu").asText()).startsWith("x86-64-v");
@@ -83,20 +83,20 @@ class HardwareApiTest {
     }
 
     @Test
-    void aNewWindowsVmGetsATpmAndNeverTheGenerationIdOfItsBackup() {
-        var old = "11111111-2222-3333-4444-555555555555";
+    void newWindowsVmGetsTpmAndFreshGenerationId() {
+        var oldGenerationId = "11111111-2222-3333-4444-555555555555";
 
-        var vm = create(WINDOWS + ", generationId: " + old);
+        var vm = create(WINDOWS_FIELDS + ", generationId: " + oldGenerationId);
 
         assertThat(vm.at("/disks/1/name").asText()).isEqualTo("tpm-state");
-        assertThat(vm.path("generationId").asText()).hasSize(36).isNotEqualTo(old);
+        assertThat(vm.path("generationId").asText()).hasSize(36).isNotEqualTo(oldGenerationId);
     }
 
     @Test
-    void theSpecificationInABackupGetsNoNewHardware() {
-        var legacy =
+    void specFromBackupGetsNoNewHardware() {
+        var legacySpec =
                 VmSpec.of(new VmName("web"), 64)
-                        .withSystem(GuestSystem.WINDOWS)
+                        .withGuestOs(GuestOs.WINDOWS)
                         .withFirmware(Firmware.UEFI)
                         .withDisks(
                                 List.of(
@@ -107,76 +107,76 @@ class HardwareApiTest {
                                                 "raw",
                                                 8)));
 
-        node.send("POST", "/api/v1/vms", "application/json", SpecFields.of(legacy).toString());
+        node.send("POST", "/api/v1/vms", "application/json", SpecFields.of(legacySpec).toString());
 
-        assertThat(node.admin.vms().getFirst().vm().spec().hardware()).isEqualTo(Hardware.LEGACY);
+        assertThat(node.cluster.vms().getFirst().vm().spec().hardware()).isEqualTo(Hardware.LEGACY);
     }
 
     @Test
-    void autoKeepsTheLevelThatAVmHas() {
+    void cpuAutoKeepsExistingCpuLevel() {
         create(", cpu: x86-64-v3");
 
-        assertThat(send("PUT", WEB, ", cpu: auto").body().path("cpu").asText())
+        assertThat(send("PUT", WEB_PATH, ", cpu: auto").body().path("cpu").asText())
                 .isEqualTo("x86-64-v3");
     }
 
     @Test
-    void aFileThatOmitsTheHardwareChangesNothing() {
-        create(WINDOWS);
-        var before = node.admin.vms().getFirst().vm().spec();
+    void specWithoutHardwareFieldsChangesNothing() {
+        create(WINDOWS_FIELDS);
+        var originalSpec = node.cluster.vms().getFirst().vm().spec();
 
-        assertThat(send("PUT", WEB, WINDOWS).status()).isEqualTo(202);
-        assertThat(send("POST", "/api/v1/vms?ifMissing=true", WINDOWS).status()).isEqualTo(200);
-        assertThat(node.send("PUT", WEB, "application/json", node.get(WEB).raw().body()).status())
+        assertThat(send("PUT", WEB_PATH, WINDOWS_FIELDS).status()).isEqualTo(202);
+        assertThat(send("POST", "/api/v1/vms?ifMissing=true", WINDOWS_FIELDS).status()).isEqualTo(200);
+        assertThat(node.send("PUT", WEB_PATH, "application/json", node.get(WEB_PATH).raw().body()).status())
                 .isEqualTo(202);
 
-        assertThat(node.admin.vms().getFirst().vm().spec()).isEqualTo(before);
+        assertThat(node.cluster.vms().getFirst().vm().spec()).isEqualTo(originalSpec);
     }
 
     @Test
-    void aVmWithoutTheNewHardwareGetsItOnlyOnRequest() {
-        create(WINDOWS + ", cpu: none, uuid: none, rng: no, tpm: no, generationId: none");
+    void legacyVmGetsNewHardwareOnlyOnRequest() {
+        create(WINDOWS_FIELDS + ", cpu: none, uuid: none, rng: no, tpm: no, generationId: none");
 
-        send("PUT", WEB, WINDOWS + ", cpus: 2");
-        assertThat(node.admin.vms().getFirst().vm().spec().hardware()).isEqualTo(Hardware.LEGACY);
+        send("PUT", WEB_PATH, WINDOWS_FIELDS + ", cpus: 2");
+        assertThat(node.cluster.vms().getFirst().vm().spec().hardware()).isEqualTo(Hardware.LEGACY);
 
-        var changed = send("PUT", WEB, WINDOWS + ", cpu: auto, uuid: auto, tpm: yes").body();
-        assertThat(changed.path("cpu").asText()).startsWith("x86-64-v");
-        assertThat(changed.path("uuid").asText()).hasSize(36);
-        assertThat(changed.path("disks")).hasSize(2);
-        assertThat(send("PUT", WEB, WINDOWS + ", tpm: no").body().path("disks")).hasSize(1);
+        var changedVm = send("PUT", WEB_PATH, WINDOWS_FIELDS + ", cpu: auto, uuid: auto, tpm: yes").body();
+        assertThat(changedVm.path("cpu").asText()).startsWith("x86-64-v");
+        assertThat(changedVm.path("uuid").asText()).hasSize(36);
+        assertThat(changedVm.path("disks")).hasSize(2);
+        assertThat(send("PUT", WEB_PATH, WINDOWS_FIELDS + ", tpm: no").body().path("disks")).hasSize(1);
     }
 
     @Test
-    void flagsAfterTheModelAreStoredAndStayUntilRemoved() {
+    void cpuFlagsAreKeptUntilExplicitlyRemoved() {
         var vm = create(", cpu: \"EPYC,+pdpe1gb,+ibpb\"");
 
         assertThat(vm.path("cpu").asText()).isEqualTo("EPYC");
-        assertThat(send("PUT", WEB, "").body().path("cpuFlags"))
+        assertThat(send("PUT", WEB_PATH, "").body().path("cpuFlags"))
                 .map(JsonNode::asText)
                 .containsExactly("ibpb", "pdpe1gb");
-        assertThat(send("PUT", WEB, ", cpuFlags: none").body().has("cpuFlags")).isFalse();
+        assertThat(send("PUT", WEB_PATH, ", cpuFlags: none").body().has("cpuFlags")).isFalse();
     }
 
     @Test
-    void aNicKeepsItsMacAndSlotThroughFilesAndShownSpecifications() {
+    void nicKeepsMacAndSlotAcrossSpecUpdates() {
         var mac = create(", nics: [{bridge: br0}, {bridge: br1}]").at("/nics/1/mac").asText();
-        var file = ", nics: [{bridge: br1}]";
+        var nicFields = ", nics: [{bridge: br1}]";
 
-        var changed = send("PUT", WEB, file).body();
+        var changedVm = send("PUT", WEB_PATH, nicFields).body();
 
-        assertThat(changed.at("/nics/0/mac").asText())
+        assertThat(changedVm.at("/nics/0/mac").asText())
                 .isEqualTo(mac)
-                .isEqualTo(Addresses.mac(new VmName("web"), 1));
-        assertThat(changed.at("/nics/0/slot").asInt()).isEqualTo(1);
-        assertThat(send("POST", "/api/v1/vms?ifMissing=true", file).status()).isEqualTo(200);
+                .isEqualTo(NicAddresses.generateMac(new VmName("web"), 1));
+        assertThat(changedVm.at("/nics/0/slot").asInt()).isEqualTo(1);
+        assertThat(send("POST", "/api/v1/vms?ifMissing=true", nicFields).status()).isEqualTo(200);
         assertThat(
-                        node.send("PUT", WEB, "application/json", changed.toString())
+                        node.send("PUT", WEB_PATH, "application/json", changedVm.toString())
                                 .body()
                                 .path("nics"))
-                .isEqualTo(changed.path("nics"));
+                .isEqualTo(changedVm.path("nics"));
 
-        var clone = SpecFields.of(node.admin.vms().getFirst().vm().spec());
+        var clone = SpecFields.of(node.cluster.vms().getFirst().vm().spec());
         BackupDirectory.rename(clone, "clone", false);
         var nic =
                 node.send("POST", "/api/v1/vms", "application/json", clone.toString())
@@ -187,53 +187,53 @@ class HardwareApiTest {
     }
 
     @Test
-    void theBootOrderCanBeEditedAndAOneTimeBootIsForgottenAfterTheStart() {
+    void bootOrderIsEditableAndOneTimeBootIsNotPersisted() {
         create(", cdroms: [{name: rescue, image: /srv/rescue.iso}, {name: empty}]");
 
         assertThat(
-                        node.send("PATCH", WEB, "application/yaml", "bootOrder: [empty]")
+                        node.send("PATCH", WEB_PATH, "application/yaml", "bootOrder: [empty]")
                                 .body()
                                 .path("bootOrder"))
                 .map(JsonNode::asText)
                 .containsExactly("empty", "root");
-        var before = node.admin.vms().getFirst().vm().spec();
+        var originalSpec = node.cluster.vms().getFirst().vm().spec();
         assertThat(startFrom("empty").raw().body()).contains("with an ISO: rescue");
         assertThat(startFrom("rescue").status()).isEqualTo(202);
 
-        assertThat(node.admin.vms().getFirst().vm().spec()).isEqualTo(before);
+        assertThat(node.cluster.vms().getFirst().vm().spec()).isEqualTo(originalSpec);
         assertThat(startFrom("rescue").raw().body()).contains("must be stopped");
-        assertThat(node.send("PATCH", WEB, "application/yaml", "bootOrder: [root]").raw().body())
+        assertThat(node.send("PATCH", WEB_PATH, "application/yaml", "bootOrder: [root]").raw().body())
                 .contains("stopped to change its boot order");
     }
 
     @Test
-    void duringAnUpdateOnlyChangesThatNeedAStoredSlotAreRefused() {
-        node.admin.version = 3;
-        node.admin.isUpdating = true;
+    void refusesToLeaveGapInNicSlotsDuringClusterUpdate() {
+        node.cluster.version = 3;
+        node.cluster.isUpdating = true;
         create(", nics: [{bridge: br0}]");
 
-        assertThat(send("PUT", WEB, ", nics: [{bridge: br0}, {bridge: br1}]").status())
+        assertThat(send("PUT", WEB_PATH, ", nics: [{bridge: br0}, {bridge: br1}]").status())
                 .isEqualTo(202);
-        var refused = send("PUT", WEB, ", nics: [{bridge: br1}]");
+        var refusal = send("PUT", WEB_PATH, ", nics: [{bridge: br1}]");
 
-        assertThat(refused.status()).isEqualTo(409);
-        assertThat(refused.raw().body()).contains("device slots", "update is final");
-        assertThat(send("PUT", WEB, ", nics: [{bridge: br0}]").status()).isEqualTo(202);
+        assertThat(refusal.status()).isEqualTo(409);
+        assertThat(refusal.raw().body()).contains("device slots", "update is final");
+        assertThat(send("PUT", WEB_PATH, ", nics: [{bridge: br0}]").status()).isEqualTo(202);
     }
 
     @Test
-    void aSpecificationInAnOlderManifestHasNoSlotsOrFlags() throws IOException {
+    void readsOlderManifestThatLacksSlotsAndCpuFlags() throws IOException {
         create("");
-        var spec = node.admin.vms().getFirst().vm().spec();
-        ObjectNode stored = StoredJson.MAPPER.valueToTree(spec);
-        stored.remove(List.of("slots", "bootOrder", "bootOnce"));
-        stored.withObjectProperty("hardware").remove("cpuFlags");
+        var spec = node.cluster.vms().getFirst().vm().spec();
+        ObjectNode storedJson = StoredJson.MAPPER.valueToTree(spec);
+        storedJson.remove(List.of("slots", "bootOrder", "bootOnce"));
+        storedJson.withObjectProperty("hardware").remove("cpuFlags");
 
-        assertThat(StoredJson.MAPPER.readValue(stored.toString(), VmSpec.class)).isEqualTo(spec);
+        assertThat(StoredJson.MAPPER.readValue(storedJson.toString(), VmSpec.class)).isEqualTo(spec);
     }
 
-    private TestNode.Answer startFrom(String drive) {
-        return node.send("POST", WEB + "/start?bootFrom=" + drive, "application/json", "");
+    private TestNode.Response startFrom(String drive) {
+        return node.send("POST", WEB_PATH + "/start?bootFrom=" + drive, "application/json", "");
     }
 
     @ParameterizedTest
@@ -255,10 +255,10 @@ class HardwareApiTest {
                     nics: [{bridge: br0, vlan: 4095}]        | 4094
                     nics: [{bridge: br0, ipv6: "fd00::1"}]   | held
                     """)
-    void aBadValueIsRefusedWithWhatIsExpected(String field, String expected) {
-        var answer = send("POST", "/api/v1/vms", ", " + field);
+    void rejectsInvalidValueAndDescribesValidValues(String field, String expected) {
+        var response = send("POST", "/api/v1/vms", ", " + field);
 
-        assertThat(answer.status()).isEqualTo(422);
-        assertThat(answer.raw().body()).contains(expected);
+        assertThat(response.status()).isEqualTo(422);
+        assertThat(response.raw().body()).contains(expected);
     }
 }

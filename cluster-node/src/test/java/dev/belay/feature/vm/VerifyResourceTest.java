@@ -3,7 +3,7 @@ package dev.belay.feature.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import dev.belay.http.Faults;
+import dev.belay.http.ExceptionMapper;
 import dev.belay.http.Problem;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Test;
 
 class VerifyResourceTest {
     @Test
-    void aTimeoutNamesTheServerAndNotTheQuorum() {
-        var mirror =
+    void timeoutErrorMentionsServerRatherThanQuorum() {
+        var mirrorRunRight =
                 new RunRight(
                         new VmName("web"),
                         new Epoch(2),
@@ -25,10 +25,10 @@ class VerifyResourceTest {
                         new Incarnation(1));
         var thrown =
                 catchThrowable(() ->
-                        VerifyResource.namingTheServer(
-                                mirror, CompletableFuture.failedFuture(new TimeoutException())));
+                        VerifyResource.awaitServerReply(
+                                mirrorRunRight, CompletableFuture.failedFuture(new TimeoutException())));
 
-        var problem = Faults.problem(thrown, "verify");
+        var problem = ExceptionMapper.toProblem(thrown, "verify");
 
         assertThat(problem.code()).isEqualTo(Problem.Code.NOT_ANSWERING);
         assertThat(problem.toString()).contains("Server bravo", "'web'").doesNotContain("quorum");

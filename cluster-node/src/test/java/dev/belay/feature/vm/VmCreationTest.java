@@ -4,7 +4,7 @@ import static dev.belay.http.ProblemAssert.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.VmInput;
-import dev.belay.http.FakeAdmin;
+import dev.belay.http.FakeCluster;
 import dev.belay.http.TestNode;
 import dev.belay.model.WireNames;
 import java.util.List;
@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 
 /** One VM that is there already, several at once, and what another VM has. */
 class VmCreationTest {
-    private static final String DISK =
+    private static final String SPEC_TEMPLATE =
             "name: %s\nmemoryMiB: 128\ndisks: [{name: root, kind: %s, path: %s}]\n";
 
     private final TestNode node = new TestNode();
@@ -25,117 +25,117 @@ class VmCreationTest {
     }
 
     @Test
-    void theSameVmAgainIsToldFromAnother() {
-        node.create("web");
+    void creatingExistingVmReportsWhetherSpecDiffers() {
+        node.createVm("web");
 
-        var again = node.create("web");
-        assertProblem(again, 409, "name-taken", "same specification");
-        assertThat(again.body().path("asDescribed").asBoolean()).isTrue();
+        var repeatResponse = node.createVm("web");
+        assertProblem(repeatResponse, 409, "name-taken", "same specification");
+        assertThat(repeatResponse.body().path("asDescribed").asBoolean()).isTrue();
 
-        var other =
+        var conflictResponse =
                 node.send(
                         "POST",
                         "/api/v1/vms?ifMissing=true",
                         "application/json",
                         TestNode.spec("web").replace("128", "256").replace("br0", "br1"));
         assertProblem(
-                other,
+                conflictResponse,
                 409,
                 "name-taken",
                 "memoryMiB is 128 (requested: 256",
                 "nics[0].bridge is br0 (requested: br1");
-        assertThat(other.body().path("asDescribed").asBoolean(true)).isFalse();
-        assertThat(other.body().at("/differences/0/wished").asInt()).isEqualTo(256);
+        assertThat(conflictResponse.body().path("asDescribed").asBoolean(true)).isFalse();
+        assertThat(conflictResponse.body().at("/differences/0/wished").asInt()).isEqualTo(256);
     }
 
     @Test
-    void whoWantsItOnlyIfItIsMissingGetsWhatIsThere() {
+    void ifMissingParameterReturnsExistingVm() {
         assertThat(create("?ifMissing=true", TestNode.spec("web")).status()).isEqualTo(201);
         node.send("POST", "/api/v1/vms/web/stop", "", "");
 
-        var again = create("?ifMissing=true", TestNode.spec("web"));
+        var repeatResponse = create("?ifMissing=true", TestNode.spec("web"));
 
-        assertThat(again.status()).isEqualTo(200);
-        assertThat(again.body().path("state").asText()).isEqualTo("Stopped");
+        assertThat(repeatResponse.status()).isEqualTo(200);
+        assertThat(repeatResponse.body().path("state").asText()).isEqualTo("Stopped");
     }
 
     @Test
-    void severalAreMadeBeforeOneStarts() {
-        var answer = create("", "%s\n---\n%s".formatted(TestNode.spec("web"), other("db")));
+    void createsAllVmsBeforeStartingAny() {
+        var response = create("", "%s\n---\n%s".formatted(TestNode.spec("web"), specWithOtherAddress("db")));
 
-        assertThat(answer.status()).isEqualTo(201);
-        assertThat(answer.body()).hasSize(2);
-        assertThat(answer.body().findValuesAsText("state")).containsOnly("Running");
-        assertThat(node.admin.requests)
+        assertThat(response.status()).isEqualTo(201);
+        assertThat(response.body()).hasSize(2);
+        assertThat(response.body().findValuesAsText("state")).containsOnly("Running");
+        assertThat(node.cluster.requests)
                 .extracting(request -> WireNames.of(request.getClass()))
                 .containsExactly("Create", "Create", "Start", "Start");
     }
 
     @Test
-    void allAreCheckedBeforeOneIsMade() {
-        var text = "[%s, %s]".formatted(TestNode.spec("web"), other("db").replace("128", "9999"));
+    void validatesAllVmsBeforeCreatingAny() {
+        var body = "[%s, %s]".formatted(TestNode.spec("web"), specWithOtherAddress("db").replace("128", "9999"));
 
-        assertProblem(create("", text), 422, "no-server-fits", "VM 'db': ");
-        assertThat(node.admin.requests).isEmpty();
+        assertProblem(create("", body), 422, "no-server-fits", "VM 'db': ");
+        assertThat(node.cluster.requests).isEmpty();
     }
 
     @Test
-    void thoseThatWereMadeAreTakenAwayWhenOneIsRefused() {
-        node.admin.refused = "db";
+    void rollsBackCreatedVmsWhenLaterVmIsRefused() {
+        node.cluster.rejectedVm = "db";
 
-        var answer = create("", "[%s, %s]".formatted(TestNode.spec("web"), other("db")));
+        var response = create("", "[%s, %s]".formatted(TestNode.spec("web"), specWithOtherAddress("db")));
 
-        assertProblem(answer, 409, "conflict", "rolled back");
+        assertProblem(response, 409, "conflict", "rolled back");
         assertThat(node.get("/api/v1/vms").body()).isEmpty();
-        assertThat(node.admin.requests).noneMatch(VmInput.Start.class::isInstance);
+        assertThat(node.cluster.requests).noneMatch(VmInput.Start.class::isInstance);
     }
 
     /** It may be one that somebody else made in the same moment, and runs. */
     @Test
-    void aVmOfWhichNobodyKnowsWhoMadeItIsNotTakenAway() {
-        node.admin.refused = "db";
-        node.admin.cutOff = true;
-        node.admin.lost.set(1);
+    void rollbackSparesVmThatAnotherUserMayHaveCreated() {
+        node.cluster.rejectedVm = "db";
+        node.cluster.isPartitioned = true;
+        node.cluster.repliesToDrop.set(1);
 
-        var answer = create("", "[%s, %s]".formatted(TestNode.spec("web"), other("db")));
+        var response = create("", "[%s, %s]".formatted(TestNode.spec("web"), specWithOtherAddress("db")));
 
-        assertThat(answer.body().path("detail").asText())
+        assertThat(response.body().path("detail").asText())
                 .contains("may not have created web", "before deleting");
-        assertThat(node.admin.requests).noneMatch(VmInput.Delete.class::isInstance);
+        assertThat(node.cluster.requests).noneMatch(VmInput.Delete.class::isInstance);
     }
 
     @Test
-    void theFormatThatAServerFindsStaysWithTheVm() {
-        node.admin.formats = Map.of(FakeAdmin.ALPHA, Map.of("root", "qcow2"));
-        node.admin.obstacles = Map.of(FakeAdmin.ALPHA, List.of());
+    void storesDiskFormatDetectedByServer() {
+        node.cluster.detectedFormats = Map.of(FakeCluster.ALPHA, Map.of("root", "qcow2"));
+        node.cluster.eligibilityProblems = Map.of(FakeCluster.ALPHA, List.of());
 
-        create("", DISK.formatted("web", "shared", "/srv/web.img"));
+        create("", SPEC_TEMPLATE.formatted("web", "shared", "/srv/web.img"));
 
         assertThat(node.get("/api/v1/vms/web").body().at("/disks/0/format").asText())
                 .isEqualTo("qcow2");
     }
 
     @Test
-    void aFormatThatNobodyCanTellIsAskedFor() {
-        node.admin.formats =
+    void requiresExplicitFormatWhenDetectionFails() {
+        node.cluster.detectedFormats =
                 Map.of(
-                        FakeAdmin.ALPHA, Map.of("root", "qcow2"),
-                        FakeAdmin.BETA, Map.of("root", "raw"));
-        var text = DISK.formatted("web", "shared", "/srv/web.img");
-        assertProblem(create("", text), 422, "invalid-spec", "{alpha=qcow2, beta=raw}");
+                        FakeCluster.ALPHA, Map.of("root", "qcow2"),
+                        FakeCluster.BETA, Map.of("root", "raw"));
+        var body = SPEC_TEMPLATE.formatted("web", "shared", "/srv/web.img");
+        assertProblem(create("", body), 422, "invalid-spec", "{alpha=qcow2, beta=raw}");
 
-        node.admin.obstacles = Map.of();
-        assertProblem(create("", text), 422, "invalid-spec", "no server", "raw or qcow2");
-        assertThat(create("", text.replace(".img", ".raw")).status()).isEqualTo(201);
+        node.cluster.eligibilityProblems = Map.of();
+        assertProblem(create("", body), 422, "invalid-spec", "no server", "raw or qcow2");
+        assertThat(create("", body.replace(".img", ".raw")).status()).isEqualTo(201);
     }
 
     @Test
-    void aMacOfAnotherVmIsRefusedWithItsName() {
-        var mac = "\"bridge\": \"br0\", \"mac\": \"52:54:00:00:00:01\"";
-        create("", TestNode.spec("web").replace("\"bridge\": \"br0\"", mac));
+    void rejectsMacAddressUsedByAnotherVm() {
+        var nicFields = "\"bridge\": \"br0\", \"mac\": \"52:54:00:00:00:01\"";
+        create("", TestNode.spec("web").replace("\"bridge\": \"br0\"", nicFields));
 
         assertProblem(
-                create("", TestNode.spec("db").replace("\"bridge\": \"br0\"", mac)),
+                create("", TestNode.spec("db").replace("\"bridge\": \"br0\"", nicFields)),
                 422,
                 "invalid-spec",
                 "nics[0].mac: VM 'web'",
@@ -143,29 +143,29 @@ class VmCreationTest {
     }
 
     @Test
-    void aDiskOfAnotherVmIsRefusedWithItsName() {
-        create("", DISK.formatted("web", "shared", "/srv/data.raw"));
+    void rejectsDiskUsedByAnotherVm() {
+        create("", SPEC_TEMPLATE.formatted("web", "shared", "/srv/data.raw"));
 
         assertProblem(
-                create("", DISK.formatted("db", "shared", "/srv/./data.raw")),
+                create("", SPEC_TEMPLATE.formatted("db", "shared", "/srv/./data.raw")),
                 422,
                 "invalid-spec",
                 "disks[0].path: VM 'web'",
                 "two writers");
         assertProblem(
-                create("", DISK.formatted("db", "ephemeral", "/srv/data.raw")),
+                create("", SPEC_TEMPLATE.formatted("db", "ephemeral", "/srv/data.raw")),
                 422,
                 "invalid-spec",
                 "VM 'web' writes");
     }
 
     @Test
-    void aRescueVmMayHaveTheDiskOfOneThatIsStopped() {
-        var web = DISK.formatted("web", "shared", "/srv/data.raw");
-        create("?start=false", web);
-        var rescue = create("", web.replace("web", "rescue"));
-        assertThat(rescue.status()).isEqualTo(201);
-        assertThat(rescue.body().path("warnings").toString()).contains("disk", "stopped VM 'web'");
+    void rescueVmMayUseDiskOfStoppedVm() {
+        var webSpec = SPEC_TEMPLATE.formatted("web", "shared", "/srv/data.raw");
+        create("?start=false", webSpec);
+        var response = create("", webSpec.replace("web", "rescue"));
+        assertThat(response.status()).isEqualTo(201);
+        assertThat(response.body().path("warnings").toString()).contains("disk", "stopped VM 'web'");
 
         assertProblem(node.post("/api/v1/vms/web/start"), 409, "conflict", "VM 'rescue'", "disks");
         node.post("/api/v1/vms/rescue/stop");
@@ -173,34 +173,34 @@ class VmCreationTest {
     }
 
     @Test
-    void whatNobodyWritesSeveralMayHave() {
-        var iso = DISK.replace("path: %s", "path: %s, readOnly: true");
-        assertThat(create("", iso.formatted("web", "shared", "/srv/x.iso")).status())
+    void readOnlyDiskMayBeShared() {
+        var readOnlyTemplate = SPEC_TEMPLATE.replace("path: %s", "path: %s, readOnly: true");
+        assertThat(create("", readOnlyTemplate.formatted("web", "shared", "/srv/x.iso")).status())
                 .isEqualTo(201);
-        assertThat(create("", iso.formatted("db", "local", "/srv/x.iso")).status()).isEqualTo(201);
+        assertThat(create("", readOnlyTemplate.formatted("db", "local", "/srv/x.iso")).status()).isEqualTo(201);
         assertProblem(
-                create("", DISK.formatted("shop", "shared", "/srv/x.iso")),
+                create("", SPEC_TEMPLATE.formatted("shop", "shared", "/srv/x.iso")),
                 422,
                 "invalid-spec",
                 "reads this file");
     }
 
     @Test
-    void theSamePathOnTwoServersIsTwoFiles() {
-        var on = "placement: {only: [%s]}\n";
-        var disk = DISK.formatted("web", "local", "/srv/data.raw");
-        create("", disk + on.formatted("alpha"));
+    void sameLocalPathOnDifferentServersDoesNotConflict() {
+        var placement = "placement: {only: [%s]}\n";
+        var spec = SPEC_TEMPLATE.formatted("web", "local", "/srv/data.raw");
+        create("", spec + placement.formatted("alpha"));
 
-        assertThat(create("", disk.replace("web", "db") + on.formatted("beta")).status())
+        assertThat(create("", spec.replace("web", "db") + placement.formatted("beta")).status())
                 .isEqualTo(201);
-        assertProblem(create("", disk.replace("web", "shop")), 422, "invalid-spec", "VM 'web'");
+        assertProblem(create("", spec.replace("web", "shop")), 422, "invalid-spec", "VM 'web'");
     }
 
-    private static String other(String name) {
+    private static String specWithOtherAddress(String name) {
         return TestNode.spec(name).replace("192.0.2.7", "192.0.2.8");
     }
 
-    private TestNode.Answer create(String query, String text) {
-        return node.send("POST", "/api/v1/vms" + query, "application/yaml", text);
+    private TestNode.Response create(String query, String body) {
+        return node.send("POST", "/api/v1/vms" + query, "application/yaml", body);
     }
 }

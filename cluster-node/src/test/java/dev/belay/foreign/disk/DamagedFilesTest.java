@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.foreign.Exports;
-import dev.belay.foreign.ForeignFiles;
+import dev.belay.foreign.TestVmDescriptions;
 import dev.belay.foreign.ImportException;
 import dev.belay.foreign.VhdxWriter;
 import java.io.IOException;
@@ -34,12 +34,12 @@ class DamagedFilesTest {
 
     @TempDir Path dir;
 
-    private Monitor monitor() {
-        return new Monitor(dir, _ -> Long.MAX_VALUE);
+    private ImportMonitor monitor() {
+        return new ImportMonitor(dir, _ -> Long.MAX_VALUE);
     }
 
     /** Each MiB has zeros, noise, or a few sectors of noise. */
-    private Path disk(String name, Random random, int mebibytes) throws IOException {
+    private Path randomDisk(String name, Random random, int mebibytes) throws IOException {
         var bytes = new byte[mebibytes * MIB];
         for (int block = 0; block < mebibytes; block++) {
             var noise =
@@ -51,29 +51,29 @@ class DamagedFilesTest {
         return Files.write(dir.resolve(name), bytes);
     }
 
-    private Path checkpoint(Path before, Path after) throws IOException {
+    private Path writeCheckpoint(Path before, Path after) throws IOException {
         var child = dir.resolve("child.avhdx");
-        VhdxWriter.checkpoint(
+        VhdxWriter.writeCheckpoint(
                 child, Files.write(dir.resolve("parent.vhdx"), new byte[MIB]), before, after);
         return child;
     }
 
-    private void apply(Path checkpoint, Path raw) throws IOException {
+    private void applyCheckpoint(Path checkpoint, Path rawDisk) throws IOException {
         try (var channel = FileChannel.open(checkpoint);
-                var target = new RawFile(raw, monitor())) {
-            new Vhdx(channel, "child").changes(target::write, _ -> {});
+                var target = new RawDiskWriter(rawDisk, monitor())) {
+            new VhdxReader(channel, "child").copyChanges(target::write, _ -> {});
         }
     }
 
     private Path extract(Path xva, long size) throws IOException {
-        var raw = dir.resolve("extracted.raw");
-        Files.deleteIfExists(raw);
-        XvaDisks.extract(
+        var rawDisk = dir.resolve("extracted.raw");
+        Files.deleteIfExists(rawDisk);
+        XvaDiskExtractor.extract(
                 xva,
-                Map.of(ForeignFiles.XVA_DISK, new XvaDisks.Target(raw, size)),
+                Map.of(TestVmDescriptions.XVA_DISK, new XvaDiskExtractor.Target(rawDisk, size)),
                 monitor(),
                 _ -> {});
-        return raw;
+        return rawDisk;
     }
 
     private Exports exports(Path disk) {
@@ -82,36 +82,36 @@ class DamagedFilesTest {
 
     @ParameterizedTest
     @ValueSource(ints = {1, 2, 3})
-    void aCheckpointTurnsItsParentIntoTheNewerDisk(int seed) throws IOException {
+    void applyingCheckpointToParentYieldsNewerDisk(int seed) throws IOException {
         var random = new Random(seed);
-        var before = disk("before", random, 8);
-        var after = disk("after", random, 8);
+        var before = randomDisk("before", random, 8);
+        var after = randomDisk("after", random, 8);
 
-        apply(checkpoint(before, after), before);
+        applyCheckpoint(writeCheckpoint(before, after), before);
 
         assertThat(Files.mismatch(before, after)).isEqualTo(-1);
     }
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 2})
-    void anXvaGivesBackItsDiskWithEachCompressionAndChecksum(int seed) throws IOException {
-        var disk = disk("disk", new Random(seed), 8);
+    void extractsXvaDiskWithEachCompressionAndChecksum(int variant) throws IOException {
+        var disk = randomDisk("disk", new Random(variant), 8);
         var compression =
                 List.<Exports.Compression>of(
                                 out -> out, GZIPOutputStream::new, ZstdCompressorOutputStream::new)
-                        .get(seed);
+                        .get(variant);
 
-        var xva = exports(disk).xva(compression, seed == 1 ? ".checksum" : ".xxhash");
+        var xva = exports(disk).writeXva(compression, variant == 1 ? ".checksum" : ".xxhash");
 
-        assertThat(Export.open(xva).isXva()).isTrue();
+        assertThat(VmExport.open(xva).isXva()).isTrue();
         assertThat(Files.mismatch(extract(xva, 8 * MIB), disk)).isEqualTo(-1);
     }
 
     @Test
-    void aDamagedCheckpointIsReadOrRefusedButNeverCrashes() throws IOException {
+    void readsOrRejectsDamagedCheckpointWithoutCrashing() throws IOException {
         var random = new Random(4);
-        var child = checkpoint(disk("before", random, 4), disk("after", random, 4));
-        var structures =
+        var child = writeCheckpoint(randomDisk("before", random, 4), randomDisk("after", random, 4));
+        var structureOffsets =
                 List.of(
                         64 << 10,
                         192 << 10,
@@ -120,37 +120,37 @@ class DamagedFilesTest {
                         MIB + (64 << 10),
                         2 * MIB,
                         2 * MIB + 8 * 4096);
-        int refused = 0;
+        int rejectedCount = 0;
         try (var channel =
                 FileChannel.open(child, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
             for (int round = 0; round < 10 * ROUNDS; round++) {
-                int at = structures.get(random.nextInt(structures.size())) + random.nextInt(80);
+                int position = structureOffsets.get(random.nextInt(structureOffsets.size())) + random.nextInt(80);
                 var original = ByteBuffer.allocate(random.nextInt(1, 5));
-                channel.read(original, at);
+                channel.read(original, position);
                 var noise = new byte[original.limit()];
                 random.nextBytes(noise);
-                channel.write(ByteBuffer.wrap(noise), at);
+                channel.write(ByteBuffer.wrap(noise), position);
                 try {
-                    var vhdx = new Vhdx(channel, "child");
-                    vhdx.changes(
+                    var vhdx = new VhdxReader(channel, "child");
+                    vhdx.copyChanges(
                             (offset, _, length) ->
                                     assertThat(offset + length).isBetween(1L, vhdx.size()),
                             _ -> {});
                 } catch (ImportException _) {
-                    refused++;
+                    rejectedCount++;
                 }
-                channel.write(original.flip(), at);
+                channel.write(original.flip(), position);
             }
         }
-        assertThat(refused).isPositive();
+        assertThat(rejectedCount).isPositive();
     }
 
     /** A lost checksum of the last chunk, or a lost end mark, costs no data. */
     @Test
-    void aDamagedXvaIsRefusedUnlessItsDiskIsIntact() throws IOException {
+    void rejectsDamagedXvaUnlessDiskDataIsIntact() throws IOException {
         var random = new Random(5);
-        var disk = disk("disk", random, 3);
-        var xva = exports(disk).xva(out -> out, ".xxhash");
+        var disk = randomDisk("disk", random, 3);
+        var xva = exports(disk).writeXva(out -> out, ".xxhash");
         var original = Files.readAllBytes(xva);
         for (int round = 0; round < ROUNDS; round++) {
             var bytes =
@@ -166,7 +166,7 @@ class DamagedFilesTest {
                 assertThat(Files.mismatch(extract(xva, 3 * MIB), disk))
                         .as("round %d", round)
                         .isEqualTo(-1);
-                assertThat(Archives.members(xva).values())
+                assertThat(TarArchives.members(xva).values())
                         .allMatch(member -> member.offset() + member.length() <= bytes.length);
             } catch (ImportException e) {
                 assertThat(e).hasMessageContaining("truncated or damaged");
@@ -175,7 +175,7 @@ class DamagedFilesTest {
     }
 
     @Test
-    void aCopyThatStallsIsAborted() {
+    void abortsStalledCopy() {
         assertThatThrownBy(() ->
                         monitor()
                                 .supervise(
@@ -189,20 +189,20 @@ class DamagedFilesTest {
     }
 
     @Test
-    void aManifestIsParsedOrRefused() {
+    void parsesOrRejectsMutatedManifest() {
         var random = new Random(6);
         var manifest =
                 "SHA1(a (1).ovf)= %s\r\nSHA256(b.vmdk) = %s\n"
                         .formatted("A".repeat(40), "b".repeat(64));
-        assertThat(FileChecksum.parse(manifest))
-                .containsEntry("a (1).ovf", new FileChecksum.Expected("1", "a".repeat(40)))
+        assertThat(FileChecksum.parseManifest(manifest))
+                .containsEntry("a (1).ovf", new FileChecksum.ExpectedDigest("1", "a".repeat(40)))
                 .containsKey("b.vmdk");
         for (int round = 0; round < 10 * ROUNDS; round++) {
             var text = new StringBuilder(manifest);
             text.setCharAt(random.nextInt(text.length()), (char) random.nextInt(128));
             try {
-                assertThat(FileChecksum.parse(text.toString()).values())
-                        .allMatch(sum -> Set.of("1", "256", "512").contains(sum.algorithm()));
+                assertThat(FileChecksum.parseManifest(text.toString()).values())
+                        .allMatch(digest -> Set.of("1", "256", "512").contains(digest.shaVariant()));
             } catch (ImportException e) {
                 assertThat(e).hasMessageContaining("invalid line");
             }
@@ -210,16 +210,16 @@ class DamagedFilesTest {
     }
 
     @Test
-    void referencesStayInsideTheSourcesDirectory() throws IOException {
+    void confinesReferencesToSourceDirectory() throws IOException {
         var root = Files.createDirectory(dir.resolve("source")).toRealPath();
-        var secret = Files.writeString(dir.resolve("secret"), "");
-        var own = Files.writeString(root.resolve("own.vmdk"), "");
-        Files.createSymbolicLink(root.resolve("link"), secret);
+        var outsideFile = Files.writeString(dir.resolve("secret"), "");
+        var diskFile = Files.writeString(root.resolve("own.vmdk"), "");
+        Files.createSymbolicLink(root.resolve("link"), outsideFile);
         var directory = new SourceDirectory(root);
 
-        assertThat(directory.find("C:\\VMs\\own.vmdk", root)).contains(own);
-        assertThat(directory.find("/vmfs/volumes/a/own.vmdk", root)).contains(own);
-        assertThat(directory.find(secret.toString(), root)).isEmpty();
+        assertThat(directory.find("C:\\VMs\\own.vmdk", root)).contains(diskFile);
+        assertThat(directory.find("/vmfs/volumes/a/own.vmdk", root)).contains(diskFile);
+        assertThat(directory.find(outsideFile.toString(), root)).isEmpty();
         assertThat(directory.find(root + "/../secret", root)).isEmpty();
         for (var reference : List.of("../secret", "..\\secret", "link")) {
             assertThatThrownBy(() -> directory.find(reference, root))

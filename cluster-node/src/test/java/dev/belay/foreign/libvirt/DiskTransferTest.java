@@ -2,9 +2,9 @@ package dev.belay.foreign.libvirt;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.foreign.disk.Staging;
+import dev.belay.foreign.disk.ImportStagingArea;
 import dev.belay.job.ProgressJob;
-import dev.belay.job.ProgressLines;
+import dev.belay.job.ProgressChannel;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.VmName;
@@ -25,11 +25,11 @@ import org.junit.jupiter.api.io.TempDir;
 class DiskTransferTest {
     @Test
     @SuppressWarnings("NullAway") // A copy does not use the cluster.
-    void aCopyWaitsForOtherBulkWorkAndReportsBytes(@TempDir Path directory) throws IOException {
+    void copyWaitsForOtherBulkWorkAndReportsBytes(@TempDir Path directory) throws IOException {
         var settings = TestSettings.in(directory).build();
-        TestProgram.write(settings.img(), "#!/bin/sh\necho {}\n");
+        TestProgram.write(settings.qemuImg(), "#!/bin/sh\necho {}\n");
         var queue = new BulkQueue();
-        var staging = new Staging(settings, queue, _ -> Long.MAX_VALUE);
+        var staging = new ImportStagingArea(settings, queue, _ -> Long.MAX_VALUE);
         var spec =
                 VmSpec.of(new VmName("web"), 64)
                         .withDisks(
@@ -40,27 +40,27 @@ class DiskTransferTest {
                                                 Optional.of("/web.raw"),
                                                 "raw",
                                                 8 << 20)));
-        var copies = directory.resolve("copies");
+        var copyDirectory = directory.resolve("copies");
         var job =
                 new ProgressJob(
                         "adopt",
                         started ->
-                                new DiskTransfer(new Job(null, null, null, null, staging, started))
-                                        .copyIn(spec, copies));
-        var progress = new ProgressLines(job);
+                                new DiskTransfer(new LibvirtJobContext(null, null, null, null, staging, started))
+                                        .copyToStaging(spec, copyDirectory));
+        var copyJob = new ProgressChannel(job);
 
         try (var _ = queue.enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
                 var _ = queue.enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {})) {
-            assertThat(progress.read())
+            assertThat(copyJob.read())
                     .asString(StandardCharsets.UTF_8)
                     .contains("waitingFor", "resyncs");
-            assertThat(copies).doesNotExist();
+            assertThat(copyDirectory).doesNotExist();
         }
 
-        var lines = new StringBuilder();
-        for (var line = progress.read(); line.length > 0; line = progress.read()) {
-            lines.append(new String(line, StandardCharsets.UTF_8));
+        var output = new StringBuilder();
+        for (var line = copyJob.read(); line.length > 0; line = copyJob.read()) {
+            output.append(new String(line, StandardCharsets.UTF_8));
         }
-        assertThat(lines).contains("\"bytes\":" + (8L << 40)).doesNotContain("error");
+        assertThat(output).contains("\"bytes\":" + (8L << 40)).doesNotContain("error");
     }
 }

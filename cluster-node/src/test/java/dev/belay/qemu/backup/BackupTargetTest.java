@@ -20,15 +20,15 @@ import org.junit.jupiter.api.io.TempDir;
 class BackupTargetTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BRAVO = new ServerName("bravo");
-    private static final BackupTarget.Mount ROOT = new BackupTarget.Mount("/", "ext4 /dev/sda1");
-    private static final BackupTarget.Mount OTHER =
+    private static final BackupTarget.Mount ROOT_MOUNT = new BackupTarget.Mount("/", "ext4 /dev/sda1");
+    private static final BackupTarget.Mount OTHER_DEVICE =
             new BackupTarget.Mount("/backup", "ext4 /dev/sdc1");
 
     @TempDir private Path target;
 
-    private Optional<String> check(BackupTarget.Mount now, ServerName server) {
-        return BackupTarget.rule(target, now)
-                .changed(
+    private Optional<String> checkMount(BackupTarget.Mount currentMount, ServerName server) {
+        return BackupTarget.mountCheck(target, currentMount)
+                .checkMountUnchanged(
                         server,
                         List.of(
                                 new StoredBackup(
@@ -40,36 +40,36 @@ class BackupTargetTest {
     }
 
     @Test
-    void theInnermostMountHoldsAPath() {
-        var lines =
+    void findsInnermostMountOfPath() {
+        var mountInfo =
                 List.of(
                         "30 20 0:40 / /my\\040backup rw - autofs systemd-1 rw",
                         "20 1 8:1 / / rw shared:1 - ext4 /dev/sda1 rw",
                         "31 30 0:41 /vms /my\\040backup rw - nfs4 nas:/b rw",
                         "- odd");
-        assertThat(BackupTarget.Mount.of(Path.of("/my backup/x"), lines))
+        assertThat(BackupTarget.Mount.of(Path.of("/my backup/x"), mountInfo))
                 .isEqualTo(new BackupTarget.Mount("/my backup", "nfs4 nas:/b[/vms]"));
-        assertThat(BackupTarget.Mount.of(Path.of("/my backups"), lines)).isEqualTo(ROOT);
+        assertThat(BackupTarget.Mount.of(Path.of("/my backups"), mountInfo)).isEqualTo(ROOT_MOUNT);
     }
 
     @Test
-    void anUnmountedTargetIsRefusedAlsoByAServerThatNeverUsedIt() {
+    void rejectsUnmountedTargetEvenOnServerThatNeverUsedIt() {
         for (var server : List.of(ALPHA, BRAVO)) {
-            assertThat(check(ROOT, server).orElseThrow())
+            assertThat(checkMount(ROOT_MOUNT, server).orElseThrow())
                     .contains("has changed", "/dev/sdb1", "--accept-mount");
         }
     }
 
     @Test
-    void anotherDeviceIsFineOnAnotherServerOrIfItHasTheLastBackup() throws IOException {
-        assertThat(check(OTHER, ALPHA).orElseThrow()).contains("/dev/sdc1");
-        assertThat(check(OTHER, BRAVO)).isEmpty();
+    void acceptsNewDeviceIfServerDiffersOrLastBackupIsPresent() throws IOException {
+        assertThat(checkMount(OTHER_DEVICE, ALPHA).orElseThrow()).contains("/dev/sdc1");
+        assertThat(checkMount(OTHER_DEVICE, BRAVO)).isEmpty();
         Files.createDirectory(target.resolve("last"));
-        assertThat(check(OTHER, ALPHA)).isEmpty();
+        assertThat(checkMount(OTHER_DEVICE, ALPHA)).isEmpty();
     }
 
     @Test
-    void aStoppedVmsDiskMustNotChangeWhileItIsRead() throws IOException {
+    void detectsDiskChangeDuringOfflineBackup() throws IOException {
         var disk = Files.writeString(target.resolve("root.raw"), "old");
         var source = new OfflineSource(Map.of("root", disk), 0, () -> {});
         source.requireUnchanged();
@@ -80,13 +80,13 @@ class BackupTargetTest {
     }
 
     @Test
-    void anUpdatedScheduleNoticesThatItsShareIsGone() throws IOException {
-        var known =
+    void detectsUnmountedShareWhenNoMountWasRecorded() throws IOException {
+        var context =
                 new BackupContext(
                         "a", "1", BackupOptions.DAILY, List.of(), List.of("last"), List.of());
-        var rule = BackupTarget.rule(target, ROOT);
-        assertThat(rule.scheduleLost(known).orElseThrow()).contains("nothing is mounted");
+        var mountCheck = BackupTarget.mountCheck(target, ROOT_MOUNT);
+        assertThat(mountCheck.checkEarlierBackupsExist(context).orElseThrow()).contains("nothing is mounted");
         Files.createDirectory(target.resolve("last"));
-        assertThat(rule.scheduleLost(known)).isEmpty();
+        assertThat(mountCheck.checkEarlierBackupsExist(context)).isEmpty();
     }
 }

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.backup.BackupWriter;
 import dev.belay.backup.TestBackups;
-import dev.belay.decision.Past;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.backup.BackupJob;
-import dev.belay.decision.backup.BackupOrder;
-import dev.belay.job.StepNews;
+import dev.belay.decision.backup.BackupParameters;
+import dev.belay.job.ProgressStream;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
@@ -47,9 +47,9 @@ class RealBackupCopyTest {
 
     private final Random random = new Random(1);
     private final Map<Long, byte[]> blocks = new HashMap<>();
-    private int backups;
+    private int backupCount;
 
-    private void put(long offset, int length) {
+    private void putRandomBlock(long offset, int length) {
         var block = new byte[length];
         random.nextBytes(block);
         blocks.put(offset, block);
@@ -68,43 +68,43 @@ class RealBackupCopyTest {
             file.setLength(size);
         }
         var target = Files.createDirectories(dir.resolve("bäck, up: s"));
-        var order =
-                new BackupOrder(
-                        target.resolve("web-" + backups++).toString(),
+        var parameters =
+                new BackupParameters(
+                        target.resolve("web-" + backupCount++).toString(),
                         TestBackups.SPEC,
                         0,
                         Set.of());
         var writer =
                 new BackupWriter(
-                        "web", order, Optional.of(TestBackups.history("a", "1", "manual")));
+                        "web", parameters, Optional.of(TestBackups.context("a", "1", "manual")));
         writer.assignSequence();
-        new BackupCopy(settings, writer, new StepNews(), () -> {})
+        new BackupCopy(settings, writer, new ProgressStream(), () -> {})
                 .run(Map.of("root", RawDisk.file(disk)));
         writer.complete(0, _ -> {});
-        var compared =
+        var comparison =
                 Tool.of(
                                 List.of(
-                                        settings.img().toString(),
+                                        settings.qemuImg().toString(),
                                         "compare",
                                         "-f",
                                         "raw",
                                         disk.toString(),
                                         writer.path() + "/root.qcow2"))
                         .run();
-        assertThat(compared.output()).isEqualTo("Images are identical.\n");
+        assertThat(comparison.output()).isEqualTo("Images are identical.\n");
         assertThat(writer.path().toFile().list())
                 .containsOnly("root.qcow2", "vm.json", "backup.json");
         return new BackupDirectory(writer.path());
     }
 
     @Test
-    void incrementsFollowWritesDiscardsAndResizes() throws IOException {
+    void incrementalBackupMatchesDiskAfterWriteDiscardAndResize() throws IOException {
         for (int round = 0; round < 10; round++) {
             blocks.keySet().removeIf(_ -> random.nextInt(3) == 0);
             long size = 512L * random.nextInt(1, 100_000);
-            put(0, 512);
-            put(size - 512, 512);
-            put(random.nextLong(size), random.nextInt(1, 3_000_000));
+            putRandomBlock(0, 512);
+            putRandomBlock(size - 512, 512);
+            putRandomBlock(random.nextLong(size), random.nextInt(1, 3_000_000));
             assertThat(backUp(size).manifest().orElseThrow().parent().isPresent())
                     .isEqualTo(round > 0);
         }
@@ -112,61 +112,61 @@ class RealBackupCopyTest {
 
     /** Comparing the holes would take far longer than the test's timeout. */
     @Test
-    void anIncrementSkipsHoles() throws IOException {
+    void incrementalBackupSkipsHoles() throws IOException {
         long size = 600L << 30;
-        put(5 * MIB, 4096);
+        putRandomBlock(5 * MIB, 4096);
         backUp(size);
         assertThat(backUp(size).manifest().orElseThrow().unchanged()).isTrue();
-        put(size - MIB, 4096);
+        putRandomBlock(size - MIB, 4096);
         assertThat(backUp(size).manifest().orElseThrow().unchanged()).isFalse();
     }
 
     @Test
-    void aBackupWaitsInTheQueueAndThenReportsBytes() throws IOException {
+    void backupWaitsInQueueAndThenReportsBytes() throws IOException {
         var queue = new BulkQueue();
-        var running =
+        var occupiedSlots =
                 Stream.generate(() -> queue.enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {}))
                         .limit(2)
                         .toList();
         var disk = Files.writeString(dir.resolve("root.raw"), "x".repeat(8192));
         var job =
                 new BackupJob(
-                        new BackupOrder(
+                        new BackupParameters(
                                 dir.resolve("web-1").toString(), TestBackups.SPEC, 0, Set.of()),
                         new BackupJob.Offline(
                                 new ServerName("alpha"),
                                 VmSpec.of(new VmName("web"), 64),
-                                Past.RAN),
+                                DiskHistory.HAS_RUN),
                         Optional.empty());
         var source = new OfflineSource(Map.of("root", disk), 0, () -> {});
         try (var backup =
-                Backup.begin(
+                Backup.start(
                         QemuLab.settings(dir, "copy", "BELAY_QEMU"),
                         job,
                         () -> source,
                         queue,
                         RemovalGuard.NONE,
-                        () -> {}).lines()) {
+                        () -> {}).progressLines()) {
             assertThat(backup.read()).asString().contains("waitingFor", "resyncs");
-            running.forEach(BulkQueue.Slot::close);
-            var lines = new ByteArrayOutputStream();
+            occupiedSlots.forEach(BulkQueue.Slot::close);
+            var output = new ByteArrayOutputStream();
             for (var line = backup.read(); line.length > 0; line = backup.read()) {
-                lines.write(line);
+                output.write(line);
             }
-            assertThat(lines.toByteArray()).asString().contains("\"bytes\":8192", "\"done\":true");
+            assertThat(output.toByteArray()).asString().contains("\"bytes\":8192", "\"done\":true");
         }
     }
 
     @ParameterizedTest
     @ValueSource(ints = {0, 600_000})
-    void aDamagedChainLeadsToAFullBackup(int offset) throws IOException {
-        put(0, 1_000_000);
+    void fallsBackToFullBackupWhenChainIsDamaged(int offset) throws IOException {
+        putRandomBlock(0, 1_000_000);
         try (var image = new RandomAccessFile(backUp(8 * MIB).path() + "/root.qcow2", "rw")) {
             image.seek(offset);
             image.writeLong(1);
         }
-        var next = backUp(8 * MIB).manifest().orElseThrow();
-        assertThat(next.parent()).isEmpty();
-        assertThat(next.unchanged()).isFalse();
+        var manifest = backUp(8 * MIB).manifest().orElseThrow();
+        assertThat(manifest.parent()).isEmpty();
+        assertThat(manifest.unchanged()).isFalse();
     }
 }

@@ -15,7 +15,7 @@ class BootLayoutTest {
     private final ByteBuffer disk =
             ByteBuffer.allocate(2048).order(ByteOrder.LITTLE_ENDIAN).putShort(510, (short) 0xAA55);
 
-    private ByteBuffer gpt() {
+    private ByteBuffer writeGpt() {
         return disk.put(512, "EFI PART".getBytes(StandardCharsets.US_ASCII))
                 .putLong(584, 2)
                 .putInt(592, 128)
@@ -23,9 +23,9 @@ class BootLayoutTest {
     }
 
     @Test
-    void thePartitionTableTellsTheFirmware() {
+    void infersFirmwareFromPartitionTable() {
         assertThat(BootLayout.of(new byte[0])).isEqualTo(BootLayout.EITHER_OR_UNKNOWN);
-        assertThat(BootLayout.of(gpt().array())).isEqualTo(BootLayout.UEFI_ONLY);
+        assertThat(BootLayout.of(writeGpt().array())).isEqualTo(BootLayout.UEFI_ONLY);
         assertThat(BootLayout.of(disk.put(0, (byte) 0xEB).array()))
                 .isEqualTo(BootLayout.PROBABLY_UEFI_ONLY);
         disk.put(1152, "Hah!IdontNeedEFI".getBytes(StandardCharsets.US_ASCII));
@@ -37,21 +37,21 @@ class BootLayoutTest {
     }
 
     @Test
-    void noTableThrows() {
+    void toleratesCorruptPartitionTable() {
         var random = new Random(44);
         for (int round = 0; round < 300; round++) {
-            gpt().putLong(584, random.nextLong() >> random.nextInt(64))
+            writeGpt().putLong(584, random.nextLong() >> random.nextInt(64))
                     .putInt(592, random.nextInt());
             assertThatCode(() -> BootLayout.of(disk.array())).doesNotThrowAnyException();
         }
     }
 
     @Test
-    void aDifferencingVhdIsNotOfferedForConversion() {
+    void distinguishesDifferencingVhdFromDynamicVhd() {
         disk.put(0, "conectix".getBytes(StandardCharsets.US_ASCII));
         assertThat(ImageContent.of(disk.put(63, (byte) 3).array(), "a.vhd"))
-                .isInstanceOf(ImageContent.Foreign.class);
+                .isInstanceOf(ImageContent.Unsupported.class);
         assertThat(ImageContent.of(disk.put(63, (byte) 4).array(), "a.vhd"))
-                .isInstanceOf(ImageContent.Differencing.class);
+                .isInstanceOf(ImageContent.DifferencingVhd.class);
     }
 }

@@ -17,19 +17,19 @@ class BulkQueueTest {
     private final BulkQueue queue = new BulkQueue();
 
     @Test
-    void aThirdJobWaitsAndMayLeaveTheQueue() {
-        var first = start(Urgency.RESYNC, 0, "a");
+    void runsTwoJobsAtOnceAndDropsJobThatStopsWaiting() {
+        var firstSlot = start(Urgency.RESYNC, 0, "a");
         start(Urgency.RESYNC, 0, "b");
 
         assertThatThrownBy(() -> start(Urgency.BACKGROUND, 900, "c")).hasMessage("a and b");
 
-        first.close();
+        firstSlot.close();
         start(Urgency.BACKGROUND, 0, "d");
         assertThatThrownBy(() -> start(Urgency.BACKGROUND, 0, "e")).hasMessage("b and d");
     }
 
     @Test
-    void aHigherRankOvertakesRunningJobsWithinALimit() {
+    void moreImportantJobsGetUpToTwoExtraSlots() {
         start(Urgency.BACKGROUND, 0, "a");
         start(Urgency.BACKGROUND, 0, "b");
         start(Urgency.BACKGROUND, 1, "c");
@@ -41,22 +41,22 @@ class BulkQueueTest {
 
     @Test
     void waitingJobsStartByPriorityAndThenInOrderOfArrival() {
-        var running = start(Urgency.START, 0, "a");
+        var runningSlot = start(Urgency.START, 0, "a");
         start(Urgency.START, 0, "b");
-        var early = enqueue(1);
-        var late = enqueue(1);
-        var important = enqueue(2);
+        var earlyJob = enqueue(1);
+        var lateJob = enqueue(1);
+        var highPriorityJob = enqueue(2);
 
-        running.close();
-        var slot = important.join();
-        assertThat(early).isNotDone();
+        runningSlot.close();
+        var slot = highPriorityJob.join();
+        assertThat(earlyJob).isNotDone();
 
         slot.close();
-        early.join();
-        assertThat(late).isNotDone();
+        earlyJob.join();
+        assertThat(lateJob).isNotDone();
 
-        early.join().close();
-        late.join().close();
+        earlyJob.join().close();
+        lateJob.join().close();
     }
 
     @ParameterizedTest
@@ -83,8 +83,8 @@ class BulkQueueTest {
                 urgency,
                 priority,
                 name,
-                running -> {
-                    throw new IllegalStateException(running);
+                runningJobs -> {
+                    throw new IllegalStateException(runningJobs);
                 });
     }
 

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 class TpmSlotsTest {
     /** Loses power in the middle of a write. */
-    private static final class FragileDisk implements TpmSlots.Disk {
+    private static final class PowerCutDisk implements TpmSlots.Disk {
         private final byte[] content = new byte[1 << 20];
         private int writesLeft = Integer.MAX_VALUE;
 
@@ -22,9 +22,9 @@ class TpmSlotsTest {
 
         @Override
         public void write(long offset, byte[] data) throws IOException {
-            boolean isCut = writesLeft-- == 0;
-            System.arraycopy(data, 0, content, (int) offset, isCut ? 512 : data.length);
-            if (isCut) {
+            boolean losesPower = writesLeft-- == 0;
+            System.arraycopy(data, 0, content, (int) offset, losesPower ? 512 : data.length);
+            if (losesPower) {
                 throw new IOException("power cut");
             }
         }
@@ -34,35 +34,35 @@ class TpmSlotsTest {
     }
 
     @Test
-    void noSeriesOfPowerCutsLosesACompletedSave() throws IOException {
+    void completedSaveSurvivesRepeatedPowerCuts() throws IOException {
         var random = new Random(1);
-        var disk = new FragileDisk();
+        var disk = new PowerCutDisk();
         assertThat(TpmSlots.load(disk.content)).isEmpty();
-        var allowed = new ArrayList<byte[]>();
+        var acceptableStates = new ArrayList<byte[]>();
         for (int round = 0; round < 200; round++) {
             var state = new byte[random.nextInt(1000, 9000)];
             random.nextBytes(state);
             disk.writesLeft = round == 0 ? 2 : random.nextInt(3);
             try {
                 TpmSlots.save(disk, state);
-                allowed.clear();
+                acceptableStates.clear();
             } catch (IOException _) {
                 // The states since the last completed save are all acceptable.
             }
-            allowed.add(state);
+            acceptableStates.add(state);
             var loaded = TpmSlots.load(disk.content).orElseThrow();
-            assertThat(allowed).anyMatch(one -> Arrays.equals(one, loaded));
+            assertThat(acceptableStates).anyMatch(candidate -> Arrays.equals(candidate, loaded));
         }
     }
 
     @Test
-    void aDamagedStateIsRefusedAndNotReplacedByANewTpm() throws IOException {
-        var disk = new FragileDisk();
+    void loadFallsBackToIntactSlotAndFailsIfBothAreDamaged() throws IOException {
+        var disk = new PowerCutDisk();
         TpmSlots.save(disk, new byte[] {1, 2, 3});
 
         disk.content[17]++;
         assertThat(TpmSlots.load(disk.content).orElseThrow()).containsExactly(1, 2, 3);
-        disk.content[TpmSlots.SLOT + 17]++;
+        disk.content[TpmSlots.SLOT_BYTES + 17]++;
         assertThatThrownBy(() -> TpmSlots.load(disk.content)).hasMessageContaining("checksum");
     }
 }

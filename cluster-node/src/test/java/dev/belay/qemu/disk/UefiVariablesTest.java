@@ -11,38 +11,38 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 class UefiVariablesTest {
-    private static final String GLOBAL = "8be4df61-93ca-11d2-aa0d-00e098032b8c";
+    private static final String GLOBAL_VENDOR_GUID = "8be4df61-93ca-11d2-aa0d-00e098032b8c";
 
-    private static byte[] store(int size) {
+    private static byte[] createStore(int size) {
         var store =
                 ByteBuffer.allocate(size).order(ByteOrder.LITTLE_ENDIAN).putShort(48, (short) 72);
         store.position(72)
                 .put(UefiVariables.guid("aaf32c78-947b-439a-a180-2e144ec37792"))
                 .putInt(size - 72)
                 .position(100);
-        add(store, 0x3F, "db", "d719b2cb-3d3a-4596-a3bc-dad00e67656f", "own key");
-        add(store, 0x3C, "Boot0001", GLOBAL, "deleted entry");
-        add(store, 0x3F, "KEK", GLOBAL, "old kek");
-        add(store, 0x3F, "Boot0001", GLOBAL, "boot entry");
+        addVariable(store, 0x3F, "db", "d719b2cb-3d3a-4596-a3bc-dad00e67656f", "own key");
+        addVariable(store, 0x3C, "Boot0001", GLOBAL_VENDOR_GUID, "deleted entry");
+        addVariable(store, 0x3F, "KEK", GLOBAL_VENDOR_GUID, "old kek");
+        addVariable(store, 0x3F, "Boot0001", GLOBAL_VENDOR_GUID, "boot entry");
         return store.array();
     }
 
-    private static void add(ByteBuffer store, int state, String name, String vendor, String data) {
+    private static void addVariable(ByteBuffer store, int state, String name, String vendorGuid, String data) {
         store.putShort((short) 0x55AA)
                 .put((byte) state)
                 .put(new byte[33])
                 .putInt(2 * name.length() + 2)
                 .putInt(data.length())
-                .put(UefiVariables.guid(vendor));
+                .put(UefiVariables.guid(vendorGuid));
         store.put((name + "\0").getBytes(StandardCharsets.UTF_16LE))
                 .put(data.getBytes(StandardCharsets.US_ASCII));
         store.position(4 * Math.ceilDiv(store.position(), 4));
     }
 
     @Test
-    void certificatesAreAddedOnceAndOtherVariablesStay() throws IOException {
-        var enrolled = UefiVariables.enrolled(store(8192));
-        assertThat(new String(enrolled, StandardCharsets.ISO_8859_1))
+    void addsCertificatesOnceAndKeepsOtherVariables() throws IOException {
+        var updatedStore = UefiVariables.addCertificates(createStore(8192));
+        assertThat(new String(updatedStore, StandardCharsets.ISO_8859_1))
                 .hasSize(8192)
                 .containsSubsequence(
                         "own key",
@@ -52,18 +52,18 @@ class UefiVariablesTest {
                         "KEK 2K CA 2023",
                         "boot entry")
                 .doesNotContain("deleted entry");
-        assertThat(UefiVariables.enrolled(enrolled)).isEqualTo(enrolled);
-        assertThatThrownBy(() -> UefiVariables.enrolled(store(2048))).hasMessageContaining("full");
+        assertThat(UefiVariables.addCertificates(updatedStore)).isEqualTo(updatedStore);
+        assertThatThrownBy(() -> UefiVariables.addCertificates(createStore(2048))).hasMessageContaining("full");
     }
 
     @Test
-    void aDamagedStoreIsRefusedOrKeepsItsSize() throws IOException {
+    void damagedStoreIsRejectedOrKeepsItsSize() throws IOException {
         var random = new Random(44);
         for (int round = 0; round < 500; round++) {
-            var store = store(8192);
+            var store = createStore(8192);
             store[random.nextInt(420)] = (byte) random.nextInt();
             try {
-                assertThat(UefiVariables.enrolled(store)).hasSameSizeAs(store);
+                assertThat(UefiVariables.addCertificates(store)).hasSameSizeAs(store);
             } catch (IllegalArgumentException e) {
                 assertThat(e).hasMessageFindingMatch("store|size|damaged|full");
             }

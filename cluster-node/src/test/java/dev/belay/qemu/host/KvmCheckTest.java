@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.qemu.TestProgram;
-import dev.belay.qemu.replica.Remains;
+import dev.belay.qemu.replica.ReplicaCleaner;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,33 +21,33 @@ class KvmCheckTest {
     @SuppressWarnings("NullAway.Init")
     private Path dir;
 
-    private Optional<String> failure(String script) {
+    private Optional<String> findFailure(String script) {
         return new KvmCheck(
                         TestProgram.write(dir.resolve("qemu"), "#!/bin/sh\n" + script), dir, dir)
-                .failure();
+                .findFailure();
     }
 
     @Test
-    void aGuestThatBootsPassesAndIsStopped() throws IOException {
-        var pid = dir.resolve("pid");
+    void passesAndStopsGuestOnceItBoots() throws IOException {
+        var pidFile = dir.resolve("pid");
         assertThat(
-                        failure(
+                        findFailure(
                                 "echo $$ >%s; echo BELAY-GUEST READY guest; exec sleep 600"
-                                        .formatted(pid)))
+                                        .formatted(pidFile)))
                 .isEmpty();
-        var commandLine = Path.of("/proc", Files.readString(pid).strip());
+        var procDirectory = Path.of("/proc", Files.readString(pidFile).strip());
         await().atMost(Duration.ofSeconds(30))
-                .until(() -> !Remains.arguments(commandLine).contains("600"));
+                .until(() -> !ReplicaCleaner.readArguments(procDirectory).contains("600"));
     }
 
     @Test
-    void eachKindOfFailureIsReported() {
-        assertThat(failure("echo failed to set MSR; exit 1").orElseThrow())
+    void reportsExitAndInternalErrorAndHang() {
+        assertThat(findFailure("echo failed to set MSR; exit 1").orElseThrow())
                 .contains("exited: failed to set MSR")
-                .matches(why -> !KvmCheck.isConclusive(why));
-        assertThat(failure("echo KVM internal error. Suberror: 1; exec sleep 600").orElseThrow())
+                .matches(reason -> !KvmCheck.isConclusive(reason));
+        assertThat(findFailure("echo KVM internal error. Suberror: 1; exec sleep 600").orElseThrow())
                 .contains("Suberror: 1");
-        assertThat(failure("while :; do :; done").orElseThrow())
+        assertThat(findFailure("while :; do :; done").orElseThrow())
                 .contains("no progress")
                 .matches(KvmCheck::isConclusive);
     }

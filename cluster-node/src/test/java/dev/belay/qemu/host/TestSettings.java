@@ -9,10 +9,10 @@ public final class TestSettings {
 
     public static QemuSettingsBuilder in(Path dir) {
         return QemuSettingsBuilder.builder()
-                .system(dir.resolve("qemu"))
+                .qemuBinary(dir.resolve("qemu"))
                 .storageDaemon(dir.resolve("qsd"))
-                .img(dir.resolve("img"))
-                .leash(dir.resolve("leash"))
+                .qemuImg(dir.resolve("img"))
+                .watchdog(dir.resolve("leash"))
                 .accel("tcg")
                 .machine("pc")
                 .cpu("")
@@ -21,7 +21,7 @@ public final class TestSettings {
                 .serverName("alpha")
                 .nbdAddress("127.0.0.1")
                 .killBudget(Duration.ofMillis(250))
-                .patience(Duration.ofSeconds(30))
+                .timeout(Duration.ofSeconds(30))
                 .pairs(PairSettings.DEFAULT)
                 .confinement(ConfinementSettings.DEFAULT);
     }

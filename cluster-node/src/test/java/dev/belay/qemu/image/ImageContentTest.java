@@ -2,8 +2,8 @@ package dev.belay.qemu.image;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.qemu.image.ImageContent.Foreign;
-import dev.belay.qemu.image.ImageContent.Other;
+import dev.belay.qemu.image.ImageContent.Unsupported;
+import dev.belay.qemu.image.ImageContent.Unrecognized;
 import java.nio.charset.StandardCharsets;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 class ImageContentTest {
-    static Stream<Arguments> foreign() {
+    static Stream<Arguments> unsupportedFiles() {
         return Stream.of(
                 Arguments.of(
                         "/srv/a.img",
@@ -36,17 +36,17 @@ class ImageContentTest {
     }
 
     @ParameterizedTest
-    @MethodSource("foreign")
-    void whatCannotBeUsedComesWithACommandThatMakesItUsable(
-            String file, String head, String remedy) {
-        assertThat(ImageContent.of(head.getBytes(StandardCharsets.ISO_8859_1), file))
+    @MethodSource("unsupportedFiles")
+    void suggestsCommandForUnsupportedFile(
+            String file, String header, String remedy) {
+        assertThat(ImageContent.of(header.getBytes(StandardCharsets.ISO_8859_1), file))
                 .isInstanceOfSatisfying(
-                        Foreign.class, foreign -> assertThat(foreign.remedy()).isEqualTo(remedy));
+                        Unsupported.class, unsupported -> assertThat(unsupported.remedy()).isEqualTo(remedy));
     }
 
     @Test
-    void aRawDiskIsMadeOfAnything() {
-        assertThat(ImageContent.of(new byte[ImageContent.HEAD], "/srv/a")).isEqualTo(new Other());
-        assertThat(ImageContent.of(new byte[0], "/srv/a")).isEqualTo(new Other());
+    void classifiesContentWithoutSignatureAsUnrecognized() {
+        assertThat(ImageContent.of(new byte[ImageContent.HEAD_BYTES], "/srv/a")).isEqualTo(new Unrecognized());
+        assertThat(ImageContent.of(new byte[0], "/srv/a")).isEqualTo(new Unrecognized());
     }
 }

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 class QemuImgCommandTest {
     private static QemuSettings withFakeProgram(Path directory, String script) {
         var settings = TestSettings.in(directory).build();
-        TestProgram.write(settings.img(), "#!/bin/sh\n" + script + "\n");
+        TestProgram.write(settings.qemuImg(), "#!/bin/sh\n" + script + "\n");
         return settings;
     }
 
@@ -21,11 +21,11 @@ class QemuImgCommandTest {
     void passesArgumentsInOrderAtALowPriority(@TempDir Path directory) {
         var command =
                 QemuImgCommand.convert(withFakeProgram(directory, "printf '%s|' \"$@\"; nice"))
-                        .nice("-n", "39")
+                        .withLowPriority("-n", "39")
                         .withoutSmallHoles()
-                        .directWrites(true)
+                        .withDirectWrites(true)
                         .with("my disk");
-        assertThat(command.tool().run().output()).isEqualTo("convert|-p|-S|1M|-t|none|my disk|19\n");
+        assertThat(command.toTool().run().output()).isEqualTo("convert|-p|-S|1M|-t|none|my disk|19\n");
     }
 
     @Test
@@ -35,7 +35,7 @@ class QemuImgCommandTest {
         var starts = new ArrayList<Integer>();
         var result =
                 QemuImgCommand.of(settings, "map")
-                        .readingExtents(extent -> starts.add(extent.path("start").asInt()))
+                        .toExtentReadingTool(extent -> starts.add(extent.path("start").asInt()))
                         .run();
         assertThat(starts).containsExactly(0, 512);
         assertThat(result.output()).isEqualTo("slow\n");

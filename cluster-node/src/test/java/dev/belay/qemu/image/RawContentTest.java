@@ -17,68 +17,68 @@ import org.junit.jupiter.api.io.TempDir;
 class RawContentTest {
     private static final int MIB = 1 << 20;
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     private final ByteBuffer disk = ByteBuffer.allocate(MIB).order(ByteOrder.LITTLE_ENDIAN);
 
-    private long end() throws IOException {
-        var file = Files.write(folder.resolve("disk.raw"), disk.array());
-        try (var open = FileChannel.open(file)) {
-            return RawContent.end(open);
+    private long minLength() throws IOException {
+        var file = Files.write(directory.resolve("disk.raw"), disk.array());
+        try (var channel = FileChannel.open(file)) {
+            return RawContent.minLength(channel);
         }
     }
 
-    private void mark(int at, String text) {
-        disk.put(at, text.getBytes(StandardCharsets.ISO_8859_1));
+    private void putText(int offset, String text) {
+        disk.put(offset, text.getBytes(StandardCharsets.ISO_8859_1));
     }
 
     /** One from 1 MiB to 8 MiB. */
-    private void partition(int type) {
+    private void addPartition(int type) {
         disk.put(446 + 4, (byte) type).putInt(446 + 8, 2048).putInt(446 + 12, 7 * 2048);
     }
 
     @BeforeEach
-    void endsLikeABootSector() {
-        mark(510, "U\u00aa");
+    void writeBootSignature() {
+        putText(510, "U\u00aa");
     }
 
     @Test
-    void aDiskReachesToTheEndOfItsLastPartition() throws IOException {
-        assertThat(end()).isZero();
-        partition(0x83);
-        assertThat(end()).isEqualTo(8 * MIB);
+    void minLengthIsEndOfLastPartition() throws IOException {
+        assertThat(minLength()).isZero();
+        addPartition(0x83);
+        assertThat(minLength()).isEqualTo(8 * MIB);
     }
 
     /** Programs are there, and no table. */
     @Test
-    void aFileSystemsFirstSectorIsNoTable() throws IOException {
-        partition(0x83);
-        mark(446, "Press a key to restart");
-        assertThat(end()).isZero();
+    void doesNotMistakeBootCodeForPartitionTable() throws IOException {
+        addPartition(0x83);
+        putText(446, "Press a key to restart");
+        assertThat(minLength()).isZero();
     }
 
     @Test
-    void theTableOfNewerDisksCountsAndNotTheOneThatProtectsIt() throws IOException {
-        partition(0xEE);
-        assertThat(end()).isZero();
-        mark(512, "EFI PART");
+    void usesGptAndIgnoresProtectiveMbr() throws IOException {
+        addPartition(0xEE);
+        assertThat(minLength()).isZero();
+        putText(512, "EFI PART");
         disk.putLong(512 + 72, 2).putInt(512 + 80, 128).putInt(512 + 84, 128);
         disk.putLong(1024, 1).putLong(1024 + 32, 2048).putLong(1024 + 40, 4 * 2048 - 1);
-        assertThat(end()).isEqualTo(4 * MIB);
+        assertThat(minLength()).isEqualTo(4 * MIB);
     }
 
     /** It has partitions for sticks, too, and those may be larger. */
     @Test
-    void aCdIsAsLongAsItSays() throws IOException {
-        partition(0x17);
-        mark(0x8000, "\1CD001");
+    void usesVolumeSizeOfIso() throws IOException {
+        addPartition(0x17);
+        putText(0x8000, "\1CD001");
         disk.putInt(0x8000 + 80, 3 * 512).putShort(0x8000 + 128, (short) 2048);
-        assertThat(end()).isEqualTo(3 * MIB);
+        assertThat(minLength()).isEqualTo(3 * MIB);
     }
 
     @Test
-    void aFileSystemWithoutPartitionsIsAsLongAsItSays() throws IOException {
+    void readsSizeOfUnpartitionedFileSystemFromSuperblock() throws IOException {
         disk.putShort(1024 + 56, (short) 0xEF53).putInt(1024 + 4, 512).putInt(1024 + 24, 2);
-        assertThat(end()).isEqualTo(2 * MIB);
+        assertThat(minLength()).isEqualTo(2 * MIB);
     }
 }

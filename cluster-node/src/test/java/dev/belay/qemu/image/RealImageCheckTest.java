@@ -8,7 +8,7 @@ import dev.belay.os.Tool;
 import dev.belay.qemu.QemuLab;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.image.ImageCheck.Format;
-import dev.belay.qemu.image.ImageCheck.Unfit;
+import dev.belay.qemu.image.ImageCheck.Unusable;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
@@ -35,7 +35,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Images as people have them, with the real qemu-img. */
 @Tag("guests")
 class RealImageCheckTest {
-    private static final int DATA = 2 << 20;
+    private static final int DATA_BYTES = 2 << 20;
 
     @TempDir
     @SuppressWarnings("NullAway.Init")
@@ -45,30 +45,30 @@ class RealImageCheckTest {
     private QemuSettings settings;
 
     @SuppressWarnings("NullAway.Init")
-    private ImageCheck images;
+    private ImageCheck imageCheck;
 
     @BeforeEach
-    void open() {
+    void setUp() {
         settings = QemuLab.settings(dir, "images", "BELAY_QEMU");
-        images = new ImageCheck(settings);
+        imageCheck = new ImageCheck(settings);
     }
 
     @Test
-    void aMediumThatIsCutOffOrNoneIsRefused() throws IOException {
-        var medium = ByteBuffer.allocate(DATA).order(ByteOrder.LITTLE_ENDIAN);
-        medium.put(0x8000, "\1CD001".getBytes(StandardCharsets.ISO_8859_1));
-        medium.putInt(0x8000 + 80, DATA / 2048).putShort(0x8000 + 128, (short) 2048);
+    void rejectsTruncatedOrInvalidIso() throws IOException {
+        var iso = ByteBuffer.allocate(DATA_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+        iso.put(0x8000, "\1CD001".getBytes(StandardCharsets.ISO_8859_1));
+        iso.putInt(0x8000 + 80, DATA_BYTES / 2048).putShort(0x8000 + 128, (short) 2048);
 
-        assertThat(inDrive(medium.array())).isEmpty();
-        assertThat(inDrive(Arrays.copyOf(medium.array(), DATA / 2))).contains("'cd'", "truncated");
-        assertThat(inDrive(new byte[0])).contains("is empty");
-        assertThat(inDrive(new byte[] {0x1f, (byte) 0x8b, 8})).contains("gunzip");
-        assertThat(inDrive("<html>404".getBytes(StandardCharsets.UTF_8))).contains("a web page");
+        assertThat(isoProblem(iso.array())).isEmpty();
+        assertThat(isoProblem(Arrays.copyOf(iso.array(), DATA_BYTES / 2))).contains("'cd'", "truncated");
+        assertThat(isoProblem(new byte[0])).contains("is empty");
+        assertThat(isoProblem(new byte[] {0x1f, (byte) 0x8b, 8})).contains("gunzip");
+        assertThat(isoProblem("<html>404".getBytes(StandardCharsets.UTF_8))).contains("a web page");
     }
 
-    private String inDrive(byte[] content) throws IOException {
+    private String isoProblem(byte[] content) throws IOException {
         var file = Files.write(dir.resolve("setup.iso"), content);
-        return images.unfitMedium("cd", file.toString()).orElse("");
+        return imageCheck.isoProblem("cd", file.toString()).orElse("");
     }
 
     /** What becomes of an image when nobody gives its format. */
@@ -86,47 +86,47 @@ class RealImageCheckTest {
         "vhdx,  disk.img,    MIRRORED,  qemu-img convert -f vhdx",
         "vdi,   disk.raw,    EPHEMERAL, qemu-img convert -f vdi",
     })
-    void itIsReadAsWhatItIs(String content, String name, DiskKind kind, String found) {
-        var file = create(name, "-f", content);
+    void detectsFormatWhenUnspecified(String actualFormat, String name, DiskKind kind, String expectedFormatOrError) {
+        var file = createImage(name, "-f", actualFormat);
 
-        switch (images.format(disk(kind, file, "", 0), file)) {
-            case Format(var format) -> assertThat(format).isEqualTo(found);
-            case Unfit(var why) -> assertThat(why).contains(found, file);
+        switch (imageCheck.detectFormat(disk(kind, file, "", 0), file)) {
+            case Format(var format) -> assertThat(format).isEqualTo(expectedFormatOrError);
+            case Unusable(var reason) -> assertThat(reason).contains(expectedFormatOrError, file);
         }
     }
 
     /** It could be any file of the server, named by a guest in a disk that became an image. */
     @Test
-    void whatIsBuiltOnAnotherFileIsNoQcow2UnlessItIsSaid() {
-        var base = create("base.raw", "-f", "raw");
-        var child = create("child.img", "-f", "qcow2", "-b", base, "-F", "raw");
+    void requiresExplicitFormatForImageWithBackingFile() {
+        var base = createImage("base.raw", "-f", "raw");
+        var child = createImage("child.img", "-f", "qcow2", "-b", base, "-F", "raw");
 
-        assertThat(images.format(disk(DiskKind.MIRRORED, child, "", 0), child))
-                .isInstanceOf(Unfit.class);
+        assertThat(imageCheck.detectFormat(disk(DiskKind.MIRRORED, child, "", 0), child))
+                .isInstanceOf(Unusable.class);
     }
 
     @Test
-    void theMissingFileOfAChainIsNamed() throws IOException {
-        var base = create("base.qcow2", "-f", "qcow2");
-        var middle = create("middle.qcow2", "-f", "qcow2", "-b", "base.qcow2", "-F", "qcow2");
-        var top = create("top.qcow2", "-f", "qcow2", "-b", middle, "-F", "qcow2");
+    void reportsMissingBackingFile() throws IOException {
+        var base = createImage("base.qcow2", "-f", "qcow2");
+        var middle = createImage("middle.qcow2", "-f", "qcow2", "-b", "base.qcow2", "-F", "qcow2");
+        var top = createImage("top.qcow2", "-f", "qcow2", "-b", middle, "-F", "qcow2");
         var disk = disk(DiskKind.EPHEMERAL, top, "qcow2", 0);
-        assertThat(images.problems(disk, top)).isEmpty();
+        assertThat(imageCheck.problems(disk, top)).isEmpty();
 
         Files.delete(Path.of(base));
 
-        assertThat(images.problems(disk, top))
+        assertThat(imageCheck.problems(disk, top))
                 .singleElement()
                 .asString()
                 .contains("backing file " + base + ", which does not exist");
     }
 
     @Test
-    void aDiskMayBeginLargerThanItsImageAndNotSmaller() {
-        var image = create("small.img", "-f", "qcow2");
+    void rejectsDiskSmallerThanItsImage() {
+        var image = createImage("small.img", "-f", "qcow2");
 
-        assertThat(images.problems(disk(DiskKind.MIRRORED, image, "qcow2", 5), image)).isEmpty();
-        assertThat(images.problems(disk(DiskKind.MIRRORED, image, "qcow2", 1), image))
+        assertThat(imageCheck.problems(disk(DiskKind.MIRRORED, image, "qcow2", 5), image)).isEmpty();
+        assertThat(imageCheck.problems(disk(DiskKind.MIRRORED, image, "qcow2", 1), image))
                 .singleElement()
                 .asString()
                 .contains("2 MiB, but sizeMiB is 1");
@@ -135,21 +135,21 @@ class RealImageCheckTest {
     /** As a download that broke off leaves it, or a copy that is under way. */
     @ParameterizedTest
     @ValueSource(strings = {"", "-c", "-o compat=0.10", "-o cluster_size=512,refcount_bits=64"})
-    void anImageThatEndsEarlyIsNoticed(String options) throws IOException {
-        var image = copyOfData(options);
+    void detectsTruncatedImage(String options) throws IOException {
+        var image = createImageWithData(options);
         var disk = disk(DiskKind.MIRRORED, image, "qcow2", 0);
-        assertThat(images.unready(disk, image)).isEmpty();
-        var child = create("child.qcow2", "-f", "qcow2", "-b", image, "-F", "qcow2");
-        long whole = Files.size(Path.of(image));
+        assertThat(imageCheck.newDiskProblem(disk, image)).isEmpty();
+        var child = createImage("child.qcow2", "-f", "qcow2", "-b", image, "-F", "qcow2");
+        long fullLength = Files.size(Path.of(image));
 
-        for (long length : new long[] {whole - DATA / 10, whole / 2, 200}) {
-            cut(image, length);
-            assertThat(images.unready(disk, image))
-                    .hasValueSatisfying(why -> assertThat(why).contains(image, "truncated"));
+        for (long length : new long[] {fullLength - DATA_BYTES / 10, fullLength / 2, 200}) {
+            truncate(image, length);
+            assertThat(imageCheck.newDiskProblem(disk, image))
+                    .hasValueSatisfying(reason -> assertThat(reason).contains(image, "truncated"));
         }
-        assertThat(images.unready(disk(DiskKind.EPHEMERAL, child, "qcow2", 0), child))
+        assertThat(imageCheck.newDiskProblem(disk(DiskKind.EPHEMERAL, child, "qcow2", 0), child))
                 .hasValueSatisfying(
-                        why -> assertThat(why).contains("backing file " + image, "truncated"));
+                        reason -> assertThat(reason).contains("backing file " + image, "truncated"));
     }
 
     @ParameterizedTest
@@ -161,41 +161,41 @@ class RealImageCheckTest {
                 "-o cluster_size=2M",
                 "-o compression_type=zstd -c"
             })
-    void aWholeImageIsTakenHoweverItWasMade(String options) throws IOException {
-        var image = copyOfData(options);
+    void acceptsCompleteImageWithAnyCreationOptions(String options) throws IOException {
+        var image = createImageWithData(options);
 
-        assertThat(images.unready(disk(DiskKind.MIRRORED, image, "qcow2", 0), image)).isEmpty();
+        assertThat(imageCheck.newDiskProblem(disk(DiskKind.MIRRORED, image, "qcow2", 0), image)).isEmpty();
     }
 
     /** Of what is written meanwhile, a part would be in the new disk. */
     @Test
-    void anImageThatIsWrittenToIsNoBeginning() throws IOException {
-        var image = create("busy.qcow2", "-f", "qcow2");
+    void refusesToCopyImageThatIsBeingWritten() throws IOException {
+        var image = createImage("busy.qcow2", "-f", "qcow2");
         try (var file = FileChannel.open(Path.of(image), StandardOpenOption.READ);
                 // By this byte QEMU tells others that it writes to a file.
                 var _ = file.lock(101, 1, true)) {
-            assertThat(images.unready(disk(DiskKind.MIRRORED, image, "qcow2", 0), image))
-                    .hasValueSatisfying(why -> assertThat(why).contains("is in use"));
-            assertThat(images.unready(disk(DiskKind.SHARED, image, "qcow2", 0), image)).isEmpty();
+            assertThat(imageCheck.newDiskProblem(disk(DiskKind.MIRRORED, image, "qcow2", 0), image))
+                    .hasValueSatisfying(reason -> assertThat(reason).contains("is in use"));
+            assertThat(imageCheck.newDiskProblem(disk(DiskKind.SHARED, image, "qcow2", 0), image)).isEmpty();
         }
     }
 
-    private String copyOfData(String options) throws IOException {
-        var bytes = new byte[DATA];
-        new Random(DATA).nextBytes(bytes);
+    private String createImageWithData(String options) throws IOException {
+        var bytes = new byte[DATA_BYTES];
+        new Random(DATA_BYTES).nextBytes(bytes);
         var data = Files.write(dir.resolve("data.raw"), bytes).toString();
         var image = dir.resolve("copy.qcow2").toString();
-        var words = new ArrayList<>(List.of("convert", "-O", "qcow2"));
-        words.addAll(List.of(options.split(" ")));
-        words.removeIf(String::isEmpty);
-        words.addAll(List.of(data, image));
-        img(words);
+        var args = new ArrayList<>(List.of("convert", "-O", "qcow2"));
+        args.addAll(List.of(options.split(" ")));
+        args.removeIf(String::isEmpty);
+        args.addAll(List.of(data, image));
+        runQemuImg(args);
         return image;
     }
 
-    private static void cut(String file, long length) throws IOException {
-        try (var open = new RandomAccessFile(file, "rw")) {
-            open.setLength(length);
+    private static void truncate(String file, long length) throws IOException {
+        try (var image = new RandomAccessFile(file, "rw")) {
+            image.setLength(length);
         }
     }
 
@@ -204,19 +204,19 @@ class RealImageCheckTest {
     }
 
     /** One of 2 MiB. */
-    private String create(String name, String... words) {
+    private String createImage(String name, String... args) {
         var file = dir.resolve(name).toString();
         var command = new ArrayList<>(List.of("create", "-q"));
-        command.addAll(List.of(words));
+        command.addAll(List.of(args));
         command.addAll(List.of(file, "2M"));
-        img(command);
+        runQemuImg(command);
         return file;
     }
 
-    private void img(List<String> words) {
-        var command = new ArrayList<>(List.of(settings.img().toString()));
-        command.addAll(words);
+    private void runQemuImg(List<String> args) {
+        var command = new ArrayList<>(List.of(settings.qemuImg().toString()));
+        command.addAll(args);
         var result = Tool.run(Duration.ofSeconds(20), command);
-        assertThat(result.ok()).describedAs(result.complaint()).isTrue();
+        assertThat(result.isSuccess()).describedAs(result.errorMessage()).isTrue();
     }
 }

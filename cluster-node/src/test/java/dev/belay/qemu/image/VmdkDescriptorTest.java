@@ -17,7 +17,7 @@ class VmdkDescriptorTest {
             """;
 
     @Test
-    void aLegacyEncodingIsNamedUntilTheFileIsConverted() {
+    void reportsDefectOnlyIfDescriptorIsNotUtf8() {
         var legacy = new VmdkDescriptor(TEXT.getBytes(StandardCharsets.ISO_8859_1));
         var converted = new VmdkDescriptor(TEXT.getBytes(StandardCharsets.UTF_8));
 
@@ -27,7 +27,7 @@ class VmdkDescriptorTest {
     }
 
     @Test
-    void aDamagedDescriptorNeverCrashesOrPassesForALargerDisk() {
+    void mutatedDescriptorNeverThrowsOrHidesSizeMismatch() {
         var random = new Random(1);
         for (int round = 0; round < 300; round++) {
             var bytes = TEXT.getBytes(StandardCharsets.ISO_8859_1);

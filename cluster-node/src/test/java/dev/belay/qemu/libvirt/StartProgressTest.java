@@ -3,7 +3,7 @@ package dev.belay.qemu.libvirt;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.os.Tool;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,28 +14,28 @@ import org.junit.jupiter.api.io.TempDir;
 
 class StartProgressTest {
     @Test
-    void aStartOutlastsItsLimitOnlyWhileMemoryGrows() {
-        var polls = new AtomicLong();
+    void extendsTimeoutOnlyWhileMemoryGrows() {
+        var pollCount = new AtomicLong();
 
         var result =
                 StartProgress.await(
                         () -> {
-                            Waiting.until(Duration.ofSeconds(30), () -> false);
+                            Await.until(Duration.ofSeconds(30), () -> false);
                             return new Tool.Result(-1, "interrupted: " + Thread.interrupted());
                         },
-                        () -> Math.min(polls.incrementAndGet(), 2),
+                        () -> Math.min(pollCount.incrementAndGet(), 2),
                         Duration.ZERO);
 
         assertThat(result.output()).isEqualTo("interrupted: true");
-        assertThat(polls).hasValueGreaterThan(2);
+        assertThat(pollCount).hasValueGreaterThan(2);
     }
 
     @Test
-    void measuresTheProcessInAPidFile(@TempDir Path directory) throws IOException {
-        var file = directory.resolve("web.pid");
-        assertThat(StartProgress.allocatedKiB(file)).isZero();
+    void readsPidFileAndMeasuresProcessMemory(@TempDir Path directory) throws IOException {
+        var pidFile = directory.resolve("web.pid");
+        assertThat(StartProgress.allocatedKiB(pidFile)).isZero();
 
-        Files.writeString(file, String.valueOf(ProcessHandle.current().pid()));
-        assertThat(StartProgress.allocatedKiB(file)).isGreaterThan(1024);
+        Files.writeString(pidFile, String.valueOf(ProcessHandle.current().pid()));
+        assertThat(StartProgress.allocatedKiB(pidFile)).isGreaterThan(1024);
     }
 }

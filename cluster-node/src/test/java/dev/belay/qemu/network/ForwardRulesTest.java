@@ -10,8 +10,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class ForwardRulesTest {
     /** As Docker leaves it, when it runs on a machine with VMs. */
-    private static List<String> docker(String rule) {
-        return ForwardRules.dropping(
+    private static List<String> blockingTablesWithDocker(String rule) {
+        return ForwardRules.findBlockingTables(
                 """
                 table ip nat {
                 	chain POSTROUTING {
@@ -46,8 +46,8 @@ class ForwardRulesTest {
                 "iifname \"virbr*\" counter packets 0 bytes 0 accept",
                 "meta l4proto icmp counter packets 0 bytes 0 accept"
             })
-    void whatDropsTheVmsIsNamed(String rule) {
-        assertThat(docker(rule)).containsExactly("ip filter");
+    void reportsTableThatDropsVmTraffic(String rule) {
+        assertThat(blockingTablesWithDocker(rule)).containsExactly("ip filter");
     }
 
     @ParameterizedTest
@@ -60,14 +60,14 @@ class ForwardRulesTest {
                 "ip saddr 10.0.0.0/8 accept",
                 "counter packets 7 bytes 420 accept"
             })
-    void whatMayLetVmsThroughIsNotBlamed(String rule) {
-        assertThat(docker(rule)).isEmpty();
+    void ignoresTableThatMayAcceptVmTraffic(String rule) {
+        assertThat(blockingTablesWithDocker(rule)).isEmpty();
     }
 
     @Test
-    void aLastRuleThatRejectsTheRestCountsAsAPolicy() {
+    void treatsFinalRejectRuleAsDropPolicy() {
         assertThat(
-                        ForwardRules.dropping(
+                        ForwardRules.findBlockingTables(
                                 """
                                 table inet firewalld {
                                 	chain filter_FORWARD {
@@ -91,9 +91,9 @@ class ForwardRulesTest {
     }
 
     @Test
-    void aFirewallThatForwardsAllIsWell() {
+    void acceptsFirewallThatForwardsEverything() {
         assertThat(
-                        ForwardRules.dropping(
+                        ForwardRules.findBlockingTables(
                                 """
                                 table inet filter {
                                 	chain forward {

@@ -15,11 +15,11 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(300)
 class KernelIsolationTest {
     /** Whether a connection to a port without a server is refused, or gets no answer. */
-    private static final String ASK =
+    private static final String PROBE_COMMAND =
             "timeout 1 bash -c 'exec 3<>/dev/tcp/%s/9' 2>/dev/null; [ $? = 124 ] && echo silent || echo refused\n";
 
     @Test
-    void whoIsCutOffIsSilentUntilTheTimeIsOver() {
+    void dropsTrafficToPeersUntilRulesExpire() {
         var rules =
                 KernelIsolation.rules(
                         List.of(
@@ -27,29 +27,29 @@ class KernelIsolationTest {
                                 InetAddress.ofLiteral("fd00::2")),
                         Duration.ofSeconds(4));
 
-        var said =
+        var result =
                 Tool.run(
                         Duration.ofSeconds(60),
                         "ip link set lo up\n%snft -f - <<'END'\n%sEND\n%s%suntil %s do :; done\n%s"
                                 .formatted(
-                                        ASK.formatted("127.0.0.2"),
+                                        PROBE_COMMAND.formatted("127.0.0.2"),
                                         rules,
-                                        ASK.formatted("127.0.0.2"),
-                                        ASK.formatted("127.0.0.3"),
+                                        PROBE_COMMAND.formatted("127.0.0.2"),
+                                        PROBE_COMMAND.formatted("127.0.0.3"),
                                         "! nft list table inet belay_drill | grep -q expires;",
-                                        ASK.formatted("127.0.0.2")),
+                                        PROBE_COMMAND.formatted("127.0.0.2")),
                         List.of("unshare", "--net", "sh", "-s"));
 
-        assertThat(said.output().lines())
+        assertThat(result.output().lines())
                 .containsExactly("refused", "silent", "refused", "refused");
     }
 
     @Test
-    void nobodyIsCutOffFromItself() {
+    void refusesIsolationWhenPeerSharesLocalAddress() {
         var isolation = new KernelIsolation(() -> List.of("127.0.0.1"));
 
-        assertThat(isolation.obstacle().toCompletableFuture().join())
+        assertThat(isolation.checkPrerequisites().toCompletableFuture().join())
                 .hasValueSatisfying(
-                        why -> assertThat(why).contains("127.0.0.1", "shares the address"));
+                        reason -> assertThat(reason).contains("127.0.0.1", "shares the address"));
     }
 }

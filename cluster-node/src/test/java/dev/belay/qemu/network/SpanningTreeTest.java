@@ -13,28 +13,28 @@ import org.junit.jupiter.api.io.TempDir;
 class SpanningTreeTest {
     @TempDir
     @SuppressWarnings("NullAway.Init")
-    Path bridge;
+    Path bridgeSysfsDir;
 
-    private Duration deafness(int state, int delay) throws IOException {
-        Files.writeString(bridge.resolve("stp_state"), state + "\n");
-        Files.writeString(bridge.resolve("forward_delay"), delay + "\n");
-        return SpanningTree.deafness(bridge);
+    private Duration forwardingDelay(int stpState, int delayCentiseconds) throws IOException {
+        Files.writeString(bridgeSysfsDir.resolve("stp_state"), stpState + "\n");
+        Files.writeString(bridgeSysfsDir.resolve("forward_delay"), delayCentiseconds + "\n");
+        return SpanningTree.timeUntilForwarding(bridgeSysfsDir);
     }
 
     @Test
-    void aPortListensAndLearnsBeforeItForwards() throws IOException {
-        assertThat(deafness(1, 1500)).isEqualTo(Duration.ofSeconds(30));
-        assertThat(deafness(2, 200)).isEqualTo(Duration.ofSeconds(4));
+    void delayCoversListeningAndLearningPhases() throws IOException {
+        assertThat(forwardingDelay(1, 1500)).isEqualTo(Duration.ofSeconds(30));
+        assertThat(forwardingDelay(2, 200)).isEqualTo(Duration.ofSeconds(4));
     }
 
     @Test
-    void withoutTheProtocolOrWithoutADelayItForwardsAtOnce() throws IOException {
-        assertThat(deafness(0, 1500)).isZero();
-        assertThat(deafness(1, 0)).isZero();
+    void delayIsZeroWithoutStpOrForwardDelay() throws IOException {
+        assertThat(forwardingDelay(0, 1500)).isZero();
+        assertThat(forwardingDelay(1, 0)).isZero();
     }
 
     @Test
-    void whatIsNoBridgeDelaysNobody() {
-        assertThat(SpanningTree.deafness(bridge)).isZero();
+    void delayIsZeroForNonBridgeDevice() {
+        assertThat(SpanningTree.timeUntilForwarding(bridgeSysfsDir)).isZero();
     }
 }

@@ -24,28 +24,28 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(300)
 class TapsTest {
     private static final String TAP = "blytest-tap";
-    private static final String ONE = "testbly-br1";
-    private static final String OTHER = "testbly-br2";
+    private static final String BRIDGE = "testbly-br1";
+    private static final String OTHER_BRIDGE = "testbly-br2";
 
     @BeforeEach
-    void makeThem() {
-        removeThem();
+    void createDevices() {
+        deleteDevices();
         Taps.create(List.of(TAP));
-        Taps.makeBridge(ONE);
-        Taps.makeBridge(OTHER);
+        Taps.createBridge(BRIDGE);
+        Taps.createBridge(OTHER_BRIDGE);
     }
 
     @AfterEach
-    void removeThem() {
-        Taps.delete(List.of(TAP, ONE, OTHER));
+    void deleteDevices() {
+        Taps.delete(List.of(TAP, BRIDGE, OTHER_BRIDGE));
     }
 
     @Test
-    void aTapJoinsABridgeStaysInItAndChangesToAnother() throws IOException {
-        for (var bridge : List.of(ONE, ONE, OTHER)) {
-            Taps.join(TAP, bridge);
-            assertThat(device("master").toRealPath()).endsWithRaw(Path.of(bridge));
-            assertThat(Integer.decode(Files.readString(device("flags")).strip()) & 1)
+    void attachIsIdempotentAndCanSwitchBridges() throws IOException {
+        for (var bridge : List.of(BRIDGE, BRIDGE, OTHER_BRIDGE)) {
+            Taps.attach(TAP, bridge);
+            assertThat(sysfsFile("master").toRealPath()).endsWithRaw(Path.of(bridge));
+            assertThat(Integer.decode(Files.readString(sysfsFile("flags")).strip()) & 1)
                     .as("up")
                     .isEqualTo(1);
         }
@@ -53,16 +53,16 @@ class TapsTest {
 
     /** A bridge takes the lowest address of its ports, and the server's own connections need it. */
     @Test
-    void aTapThatJoinsOrLeavesDoesNotChangeTheAddressOfTheBridge() throws IOException {
-        var card = "blytest-card";
-        var made =
+    void attachingOrDetachingTapKeepsBridgeMacAddress() throws IOException {
+        var nic = "blytest-card";
+        var result =
                 Tool.run(
                         Duration.ofSeconds(30),
                         List.of(
                                 "ip",
                                 "link",
                                 "add",
-                                card,
+                                nic,
                                 "address",
                                 "fc:00:00:00:00:01",
                                 "type",
@@ -70,74 +70,74 @@ class TapsTest {
                                 "peer",
                                 "name",
                                 "blytest-far"));
-        assertThat(made.ok()).as(made.output()).isTrue();
+        assertThat(result.isSuccess()).as(result.output()).isTrue();
         try {
-            Taps.join(card, ONE);
-            Taps.join(TAP, ONE);
-            var address = Path.of("/sys/class/net", ONE, "address");
-            assertThat(Files.readString(address)).startsWith("fc:00:00:00:00:01");
-            Taps.join(TAP, OTHER);
-            assertThat(Files.readString(address)).startsWith("fc:00:00:00:00:01");
+            Taps.attach(nic, BRIDGE);
+            Taps.attach(TAP, BRIDGE);
+            var macAddressFile = Path.of("/sys/class/net", BRIDGE, "address");
+            assertThat(Files.readString(macAddressFile)).startsWith("fc:00:00:00:00:01");
+            Taps.attach(TAP, OTHER_BRIDGE);
+            assertThat(Files.readString(macAddressFile)).startsWith("fc:00:00:00:00:01");
         } finally {
-            Taps.delete(List.of(card));
+            Taps.delete(List.of(nic));
         }
     }
 
     @Test
-    void whatIsThereIsDeletedAndNothingElse() {
+    void deletesOnlyListedDevicesAndIgnoresMissingDevices() {
         Taps.delete(List.of("blytest-none", TAP));
         assertThat(Taps.exists(TAP)).isFalse();
-        assertThat(Taps.exists(ONE)).isTrue();
+        assertThat(Taps.exists(BRIDGE)).isTrue();
     }
 
     @Test
-    void whatIsNoBridgeIsNamed() {
-        assertThatThrownBy(() -> Taps.join(TAP, "blytest-none"))
+    void attachFailsWhenTargetIsMissingOrNotABridge() {
+        assertThatThrownBy(() -> Taps.attach(TAP, "blytest-none"))
                 .isInstanceOf(HypervisorException.class)
                 .hasMessageContaining("attached to bridge blytest-none");
-        assertThatThrownBy(() -> Taps.join(TAP, "lo"))
+        assertThatThrownBy(() -> Taps.attach(TAP, "lo"))
                 .isInstanceOf(HypervisorException.class)
                 .hasMessageContaining("kernel rejected");
     }
 
     @Test
-    void aGuestsCardIsPutBackIntoItsBridge() throws IOException {
-        var cards = List.of(new NicSpec(ONE, "52:54:00:00:00:01", Optional.empty()));
-        Taps.join(TAP, ONE);
+    void repairReattachesTapToItsBridge() throws IOException {
+        var nics = List.of(new NicSpec(BRIDGE, "52:54:00:00:00:01", Optional.empty()));
+        Taps.attach(TAP, BRIDGE);
         ip("link", "set", TAP, "nomaster");
 
-        assertThat(GuestCards.mend(List.of(TAP), cards)).isEmpty();
-        assertThat(device("master").toRealPath()).endsWithRaw(Path.of(ONE));
+        assertThat(GuestNics.repair(List.of(TAP), nics)).isEmpty();
+        assertThat(sysfsFile("master").toRealPath()).endsWithRaw(Path.of(BRIDGE));
 
-        Taps.delete(List.of(ONE));
-        assertThat(GuestCards.mend(List.of(TAP), cards).orElseThrow())
-                .contains(ONE + " no longer exists");
+        Taps.delete(List.of(BRIDGE));
+        assertThat(GuestNics.repair(List.of(TAP), nics).orElseThrow())
+                .contains(BRIDGE + " no longer exists");
     }
 
     /** Or the smallest of its ports would hold a bridge down. */
     @Test
-    void aGuestsCardFollowsTheMtuOfItsBridgeUpAndNotDown() throws IOException {
-        Taps.join(TAP, ONE);
+    void repairRaisesTapMtuButNeverLowersIt() throws IOException {
+        Taps.attach(TAP, BRIDGE);
         for (int mtu : List.of(9000, 1400)) {
-            ip("link", "set", ONE, "mtu", Integer.toString(mtu));
+            ip("link", "set", BRIDGE, "mtu", Integer.toString(mtu));
             assertThat(
-                            GuestCards.mend(
+                            GuestNics.repair(
                                     List.of(TAP),
                                     List.of(
                                             new NicSpec(
-                                                    ONE, "52:54:00:00:00:01", Optional.empty()))))
+                                                    BRIDGE, "52:54:00:00:00:01", Optional.empty()))))
                     .isEmpty();
-            assertThat(Files.readString(device("mtu")).strip()).isEqualTo("9000");
+            assertThat(Files.readString(sysfsFile("mtu")).strip()).isEqualTo("9000");
         }
     }
 
-    private static void ip(String... words) {
-        var command = Stream.concat(Stream.of("ip"), Stream.of(words)).toList();
+    private static void ip(String... args) {
+        var command = Stream.concat(Stream.of("ip"), Stream.of(args)).toList();
         var result = Tool.run(Duration.ofSeconds(30), command);
-        assertThat(result.ok()).as(result.output()).isTrue();
+        assertThat(result.isSuccess()).as(result.output()).isTrue();
     }
 
-    private static Path device(String what) {
-        return Path.of("/sys/class/net", TAP, what);
+    private static Path sysfsFile(String attribute) {
+        return Path.of("/sys/class/net", TAP, attribute);
     }
 }

@@ -8,96 +8,96 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class HeldFramesTest {
-    private static final int HEADER = 12;
+    private static final int VNET_HEADER_BYTES = 12;
 
-    private final HeldFrames frames = new HeldFrames(1);
+    private final HeldFrames heldFrames = new HeldFrames(1);
 
     /** What the packet socket reads when QEMU has passed a message to the tap. */
-    private static byte[] atTap(ByteBuffer message, int header) {
-        var packet = new byte[HeldFrames.SOCKET_HEADER + message.limit() - 8 - header];
+    private static byte[] asSeenAtTap(ByteBuffer message, int headerBytes) {
+        var packet = new byte[HeldFrames.SOCKET_HEADER_BYTES + message.limit() - 8 - headerBytes];
         message.get(
-                8 + header,
+                8 + headerBytes,
                 packet,
-                HeldFrames.SOCKET_HEADER,
-                packet.length - HeldFrames.SOCKET_HEADER);
+                HeldFrames.SOCKET_HEADER_BYTES,
+                packet.length - HeldFrames.SOCKET_HEADER_BYTES);
         return packet;
     }
 
-    private static byte[] ipv6(int protocol, int firstByte, int length) {
-        return ByteBuffer.allocate(HeldFrames.SOCKET_HEADER + length)
+    private static byte[] ipv6Frame(int protocol, int firstPayloadByte, int length) {
+        return ByteBuffer.allocate(HeldFrames.SOCKET_HEADER_BYTES + length)
                 .putShort(22, (short) 0x86dd)
                 .put(30, (byte) protocol)
-                .put(64, (byte) firstByte)
+                .put(64, (byte) firstPayloadByte)
                 .array();
     }
 
     @BeforeEach
-    void probe() {
-        frames.accept(atTap(HeldFrames.probe(), HEADER));
+    void detectHeaderSize() {
+        heldFrames.accept(asSeenAtTap(HeldFrames.probe(), VNET_HEADER_BYTES));
     }
 
     @Test
-    void aTicketReleasesOnlyTheFramesBeforeIt() {
-        assertThat(frames.accept(ipv6(6, 1, 80))).isEmpty();
-        var first = frames.ticket();
-        frames.accept(ipv6(6, 2, 80));
+    void ticketReleasesOnlyEarlierFrames() {
+        assertThat(heldFrames.accept(ipv6Frame(6, 1, 80))).isEmpty();
+        var firstTicket = heldFrames.ticket();
+        heldFrames.accept(ipv6Frame(6, 2, 80));
 
-        var released = frames.accept(atTap(first, HEADER));
+        var releasedFrames = heldFrames.accept(asSeenAtTap(firstTicket, VNET_HEADER_BYTES));
 
-        var marked = ipv6(6, 1, 80);
-        marked[16] = 1;
-        assertThat(released).hasSize(1);
-        assertThat(atTap(released.getFirst(), HEADER)).isEqualTo(marked);
-        frames.accept(marked);
-        assertThat(frames.accept(atTap(frames.ticket(), HEADER))).hasSize(1);
-        assertThat(frames.isEmpty()).isTrue();
+        var markedFrame = ipv6Frame(6, 1, 80);
+        markedFrame[16] = 1;
+        assertThat(releasedFrames).hasSize(1);
+        assertThat(asSeenAtTap(releasedFrames.getFirst(), VNET_HEADER_BYTES)).isEqualTo(markedFrame);
+        heldFrames.accept(markedFrame);
+        assertThat(heldFrames.accept(asSeenAtTap(heldFrames.ticket(), VNET_HEADER_BYTES))).hasSize(1);
+        assertThat(heldFrames.isEmpty()).isTrue();
     }
 
     @Test
-    void aTicketOfAnEarlierNodeProcessReleasesNothing() {
-        var earlier = new HeldFrames(2);
-        earlier.accept(atTap(HeldFrames.probe(), HEADER));
-        earlier.accept(ipv6(6, 1, 80));
-        frames.accept(ipv6(6, 1, 80));
+    void ticketFromEarlierNodeProcessReleasesNothing() {
+        var previousProcess = new HeldFrames(2);
+        previousProcess.accept(asSeenAtTap(HeldFrames.probe(), VNET_HEADER_BYTES));
+        previousProcess.accept(ipv6Frame(6, 1, 80));
+        heldFrames.accept(ipv6Frame(6, 1, 80));
 
-        assertThat(frames.accept(atTap(earlier.ticket(), HEADER))).isEmpty();
+        assertThat(heldFrames.accept(asSeenAtTap(previousProcess.ticket(), VNET_HEADER_BYTES))).isEmpty();
     }
 
     @Test
-    void aNewDriverWithAnotherHeaderGetsAnotherTicket() {
-        frames.accept(ipv6(6, 1, 80));
-        assertThat(frames.accept(atTap(frames.ticket(), 0))).isEmpty();
-        assertThat(frames.needsTicket()).isFalse();
+    void headerSizeChangeRequiresNewTicket() {
+        heldFrames.accept(ipv6Frame(6, 1, 80));
+        assertThat(heldFrames.accept(asSeenAtTap(heldFrames.ticket(), 0))).isEmpty();
+        assertThat(heldFrames.needsTicket()).isFalse();
 
-        frames.accept(atTap(HeldFrames.probe(), 0));
+        heldFrames.accept(asSeenAtTap(HeldFrames.probe(), 0));
 
-        assertThat(frames.needsTicket()).isTrue();
-        assertThat(frames.accept(atTap(frames.ticket(), 0))).hasSize(1);
+        assertThat(heldFrames.needsTicket()).isTrue();
+        assertThat(heldFrames.accept(asSeenAtTap(heldFrames.ticket(), 0))).hasSize(1);
     }
 
     @Test
     void neighborDiscoveryIsNotHeldAndMemoryIsBounded() {
-        frames.accept(ipv6(58, 136, 80));
-        assertThat(frames.isEmpty()).isTrue();
+        heldFrames.accept(ipv6Frame(58, 136, 80));
+        assertThat(heldFrames.isEmpty()).isTrue();
 
-        for (int k = 0; k < 100; k++) {
-            frames.accept(ipv6(6, k, 60_000));
+        for (int i = 0; i < 100; i++) {
+            heldFrames.accept(ipv6Frame(6, i, 60_000));
         }
-        assertThat(frames.release(Long.MAX_VALUE))
+        assertThat(heldFrames.release(Long.MAX_VALUE))
                 .hasSizeBetween(60, HeldFrames.MAX_BYTES / 60_000);
     }
 
     @Test
-    void noOutputOfTheGuestReleasesAnything() {
+    void guestOutputNeverReleasesFrames() {
         var random = new Random(1);
-        frames.accept(ipv6(6, 1, 80));
+        heldFrames.accept(ipv6Frame(6, 1, 80));
         for (int round = 0; round < Integer.getInteger("fuzz.rounds", 2000); round++) {
             var packet = new byte[random.nextInt(130)];
             random.nextBytes(packet);
             if (packet.length > 24) {
                 ByteBuffer.wrap(packet).putShort(22, random.nextBoolean() ? 0 : (short) 0x86dd);
             }
-            assertThat(frames.accept(packet)).isEmpty();
+            assertThat(heldFrames.accept(packet)).isEmpty();
         }
     }
 }

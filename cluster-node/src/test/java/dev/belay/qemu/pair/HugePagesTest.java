@@ -9,9 +9,9 @@ class HugePagesTest {
     private static final long GIB = 1L << 30;
 
     @Test
-    void onlyLargeMemoryForWhichNobodyAsksForHugePagesIsMeant() {
+    void selectsOnlyLargeAnonymousMappingsWithoutHugePageAdvice() {
         assertThat(
-                        HugePages.inSmallPages(
+                        HugePages.findSmallPageRanges(
                                 List.of(
                                         "7f5e77e00000-7f5ef7e00000 rw-p 00000000 00:00 0 ",
                                         "Size:            2097152 kB",

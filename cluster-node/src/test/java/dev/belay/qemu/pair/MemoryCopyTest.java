@@ -7,9 +7,9 @@ import org.junit.jupiter.api.Test;
 
 class MemoryCopyTest {
     @Test
-    void aGuestThatKeepsWritingIsPausedForLongerInTheEnd() {
-        assertThat(MemoryCopy.pause(0)).isEqualTo(20);
-        assertThat(IntStream.range(0, 100).map(MemoryCopy::pause).boxed()).isSorted();
-        assertThat(MemoryCopy.pause(100)).isEqualTo(2_000);
+    void downtimeLimitGrowsWithEachPassUpToMaximum() {
+        assertThat(MemoryCopy.downtimeLimitMillis(0)).isEqualTo(20);
+        assertThat(IntStream.range(0, 100).map(MemoryCopy::downtimeLimitMillis).boxed()).isSorted();
+        assertThat(MemoryCopy.downtimeLimitMillis(100)).isEqualTo(2_000);
     }
 }

@@ -6,10 +6,10 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpListener;
-import dev.belay.qemu.qmp.QmpTap;
+import dev.belay.qemu.qmp.QmpRecorder;
 import dev.belay.qemu.qmp.ScriptedQmpServer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -20,12 +20,12 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** What a pair says to QEMU, with QEMU's answers played. */
 class PairQmpTest {
-    private static final RunRight RIGHT =
+    private static final RunRight RUN_RIGHT =
             new RunRight(
                     new VmName("web"), new Epoch(1), new ServerName("alpha"), new Incarnation(1));
 
-    private static final String MIGRATION = "{\"type\":\"migration\"}";
-    private static final String DISK = "{\"type\":\"block-node\",\"node-name\":\"leg0R\"}";
+    private static final String MIGRATION_CONNECTION = "{\"type\":\"migration\"}";
+    private static final String DISK_CONNECTION = "{\"type\":\"block-node\",\"node-name\":\"leg0R\"}";
 
     @TempDir
     @SuppressWarnings("NullAway.Init")
@@ -33,44 +33,44 @@ class PairQmpTest {
 
     /** A raise that broke could not be undone when QEMU closed one of its connections itself. */
     @Test
-    void aConnectionThatGoesByItselfDoesNotKeepTheOthersFromBeingCut() throws Exception {
+    void yankRetriesWhenConnectionClosesConcurrently() throws Exception {
         var script =
                 List.of(
                         "{\"received\":{\"QMP\":{\"version\":{},\"capabilities\":[\"oob\"]}}}",
                         "{\"sent\":{\"execute\":\"qmp_capabilities\",\"id\":1,\"arguments\":{\"enable\":[\"oob\"]}}}",
                         "{\"received\":{\"return\":{},\"id\":1}}",
                         "{\"sent\":{\"exec-oob\":\"query-yank\",\"id\":2}}",
-                        "{\"received\":{\"return\":[%s,%s],\"id\":2}}".formatted(MIGRATION, DISK),
-                        yank(3, MIGRATION + "," + DISK),
+                        "{\"received\":{\"return\":[%s,%s],\"id\":2}}".formatted(MIGRATION_CONNECTION, DISK_CONNECTION),
+                        yankRequest(3, MIGRATION_CONNECTION + "," + DISK_CONNECTION),
                         "{\"received\":{\"error\":{\"class\":\"DeviceNotFound\",\"desc\":\"Instance not found\"},\"id\":3}}",
                         "{\"sent\":{\"exec-oob\":\"query-yank\",\"id\":4}}",
-                        "{\"received\":{\"return\":[%s],\"id\":4}}".formatted(DISK),
-                        yank(5, DISK),
+                        "{\"received\":{\"return\":[%s],\"id\":4}}".formatted(DISK_CONNECTION),
+                        yankRequest(5, DISK_CONNECTION),
                         "{\"received\":{\"return\":{},\"id\":5}}");
         try (var server = new ScriptedQmpServer(dir.resolve("qmp"), script);
                 var client =
-                        Waiting.reply(
+                        Await.result(
                                 QmpClient.connect(
                                         dir.resolve("qmp"),
                                         Duration.ofSeconds(30),
-                                        new Deaf(),
-                                        QmpTap.NONE))) {
-            new PairQmp(RIGHT, () -> client).yank(_ -> true);
+                                        new NoOpListener(),
+                                        QmpRecorder.NONE))) {
+            new PairQmp(RUN_RIGHT, () -> client).yank(_ -> true);
 
-            server.played().get(30, TimeUnit.SECONDS);
+            server.completion().get(30, TimeUnit.SECONDS);
         }
     }
 
-    private static String yank(int id, String instances) {
+    private static String yankRequest(int id, String instances) {
         return "{\"sent\":{\"exec-oob\":\"yank\",\"id\":%d,\"arguments\":{\"instances\":[%s]}}}"
                 .formatted(id, instances);
     }
 
-    private static final class Deaf implements QmpListener {
+    private static final class NoOpListener implements QmpListener {
         @Override
         public void onEvent(String name, JsonNode data) {}
 
         @Override
-        public void onClose(String why) {}
+        public void onClose(String reason) {}
     }
 }

@@ -10,10 +10,10 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpListener;
-import dev.belay.qemu.qmp.QmpTap;
+import dev.belay.qemu.qmp.QmpRecorder;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -32,7 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Migrates an empty machine on the QEMU of each tested libvirt, and on Belay's newer one. */
 @Tag("libvirt")
 class ResumeGuardTest {
-    private static final Duration LIMIT = Duration.ofSeconds(20);
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
     private final List<Process> processes = new ArrayList<>();
 
     @TempDir
@@ -40,28 +40,28 @@ class ResumeGuardTest {
     private Path dir;
 
     @AfterEach
-    void endProcesses() {
+    void killProcesses() {
         processes.forEach(process -> process.destroyForcibly().onExit().join());
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"BELAY_LIBVIRT_OLDEST", "BELAY_LIBVIRT", "BELAY_QEMU"})
-    void neitherSideResumesUntilItsGuardIsRemoved(String qemu) throws IOException {
-        var source = start(qemu);
-        var target = start(qemu, "-S", "-incoming", "defer");
+    void neitherSideResumesUntilItsGuardIsRemoved(String qemuEnvVar) throws IOException {
+        var source = startQemu(qemuEnvVar);
+        var target = startQemu(qemuEnvVar, "-S", "-incoming", "defer");
         new ResumeGuard(target).addToTarget();
         var uri = "unix:" + dir.resolve("migration");
-        target.capabilities(true, "return-path");
+        target.setMigrationCapabilities(true, "return-path");
         target.run("migrate-incoming", QmpClient.arguments().put("uri", uri));
         // QEMU 7.2 refuses this, and later versions save it.
-        target.tried("cont", QmpClient.arguments(), LIMIT);
-        await().atMost(LIMIT)
+        target.tryRun("cont", QmpClient.arguments(), TIMEOUT);
+        await().atMost(TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(dir.resolve("qmp1.log"))
                                 .content()
                                 .containsPattern("(?s)\\bcont\\b.*\\bstop\\b"));
         migrate(source, uri);
-        await().atMost(LIMIT).until(() -> source.status().equals("postmigrate"));
+        await().atMost(TIMEOUT).until(() -> source.status().equals("postmigrate"));
 
         for (var side : List.of(source, target, source, target)) {
             assertThatThrownBy(() -> side.run("cont"))
@@ -76,19 +76,19 @@ class ResumeGuardTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"BELAY_LIBVIRT_OLDEST", "BELAY_LIBVIRT", "BELAY_QEMU"})
-    void theSourceResumesAfterItsTargetFailsInTheLastStep(String qemu) throws IOException {
-        var source = start(qemu);
+    void sourceResumesAfterTargetFailsInLastStep(String qemuEnvVar) throws IOException {
+        var source = startQemu(qemuEnvVar);
         try (var target = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             migrate(source, "tcp:127.0.0.1:" + target.getLocalPort());
             try (var connection = target.accept();
                     var stream =
                             new Scanner(connection.getInputStream(), StandardCharsets.ISO_8859_1)) {
-                connection.setSoTimeout((int) LIMIT.toMillis());
+                connection.setSoTimeout((int) TIMEOUT.toMillis());
                 // The stream ends with a description of the devices.
                 assertThat(stream.findWithinHorizon("page_size", 0)).isNotNull();
             }
         }
-        await().atMost(LIMIT).until(() -> source.migration().equals("failed"));
+        await().atMost(TIMEOUT).until(() -> source.migrationStatus().equals("failed"));
 
         new ResumeGuard(source).removeFromSource();
         assertResumes(source);
@@ -96,9 +96,9 @@ class ResumeGuardTest {
 
     private static void migrate(PairQmp source, String uri) {
         new ResumeGuard(source).add();
-        source.capabilities(true, "return-path", "pause-before-switchover");
+        source.setMigrationCapabilities(true, "return-path", "pause-before-switchover");
         source.run("migrate", QmpClient.arguments().put("uri", uri));
-        await().atMost(LIMIT).until(() -> source.migration().equals("pre-switchover"));
+        await().atMost(TIMEOUT).until(() -> source.migrationStatus().equals("pre-switchover"));
         assertThatThrownBy(() -> source.run("cont")).hasMessageContaining("not finalized");
         source.run("migrate-continue", QmpClient.arguments().put("state", "pre-switchover"));
     }
@@ -108,13 +108,13 @@ class ResumeGuardTest {
         assertThat(qmp.status()).isEqualTo("running");
     }
 
-    private PairQmp start(String variable, String... options) throws IOException {
-        var location = System.getenv(variable);
+    private PairQmp startQemu(String qemuEnvVar, String... options) throws IOException {
+        var location = System.getenv(qemuEnvVar);
         var libraries = location + "/usr/lib/x86_64-linux-gnu";
         var socket = dir.resolve("qmp" + processes.size());
         var command =
                 new ArrayList<>(
-                        variable.equals("BELAY_QEMU")
+                        qemuEnvVar.equals("BELAY_QEMU")
                                 ? List.of(location)
                                 : List.of(
                                         "env",
@@ -134,12 +134,12 @@ class ResumeGuardTest {
                     public void onEvent(String name, JsonNode data) {}
 
                     @Override
-                    public void onClose(String why) {}
+                    public void onClose(String reason) {}
                 };
         var client =
-                Waiting.reply(
+                Await.result(
                         QmpClient.connect(
-                                socket, LIMIT, listener, QmpTap.into(Path.of(socket + ".log"))));
+                                socket, TIMEOUT, listener, QmpRecorder.toFile(Path.of(socket + ".log"))));
         return new PairQmp(
                 new RunRight(
                         new VmName("web"),

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.os.Waiting;
+import dev.belay.os.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,23 +26,23 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(300)
 class QmpClientTest {
-    private static final Duration LONG = Duration.ofSeconds(20);
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
     private static final String GREETING =
             "{\"received\":{\"QMP\":{\"version\":{},\"capabilities\":[\"oob\"]}}}";
     private static final String NEGOTIATION =
             "{\"sent\":{\"execute\":\"qmp_capabilities\",\"id\":1,\"arguments\":{\"enable\":[\"oob\"]}}}";
-    private static final String AGREEMENT = "{\"received\":{\"return\":{},\"id\":1}}";
+    private static final String NEGOTIATION_REPLY = "{\"received\":{\"return\":{},\"id\":1}}";
     private static final String QUERY = "{\"sent\":{\"execute\":\"query-status\",\"id\":2}}";
 
     @TempDir
     @SuppressWarnings("NullAway.Init")
     private Path dir;
 
-    private final Heard heard = new Heard();
+    private final RecordingListener listener = new RecordingListener();
 
-    private static final class Heard implements QmpListener {
+    private static final class RecordingListener implements QmpListener {
         private final List<String> events = new CopyOnWriteArrayList<>();
-        private final BlockingQueue<String> closings = new LinkedBlockingQueue<>();
+        private final BlockingQueue<String> closeReasons = new LinkedBlockingQueue<>();
 
         @Override
         public void onEvent(String name, JsonNode data) {
@@ -50,8 +50,8 @@ class QmpClientTest {
         }
 
         @Override
-        public void onClose(String why) {
-            closings.add(why);
+        public void onClose(String reason) {
+            closeReasons.add(reason);
         }
     }
 
@@ -60,14 +60,14 @@ class QmpClientTest {
     }
 
     private QmpClient connect() {
-        return Waiting.reply(QmpClient.connect(dir.resolve("qmp"), LONG, heard, QmpTap.NONE));
+        return Await.result(QmpClient.connect(dir.resolve("qmp"), TIMEOUT, listener, QmpRecorder.NONE));
     }
 
     /** Real dialogues: QEMU 11.1.3 and its storage daemon. */
     @ParameterizedTest
     @ValueSource(strings = {"start", "panic", "poweroff", "storage", "storage-locked"})
-    void aRecordedDialogueIsUnderstood(String name) throws Exception {
-        var script = dialogue(name);
+    void handlesRecordedSession(String name) throws Exception {
+        var script = loadRecording(name);
         try (var server = new ScriptedQmpServer(dir.resolve("qmp"), script);
                 var client = connect()) {
             var replies = new ArrayList<CompletableFuture<JsonNode>>();
@@ -80,23 +80,23 @@ class QmpClientTest {
                 if (step.at("/sent/execute").isTextual()
                         && !step.at("/sent/execute").asText().equals("qmp_capabilities")) {
                     var arguments =
-                            step.at("/sent/arguments") instanceof ObjectNode given
-                                    ? given
+                            step.at("/sent/arguments") instanceof ObjectNode recordedArguments
+                                    ? recordedArguments
                                     : QmpClient.arguments();
                     replies.add(
-                            client.execute(step.at("/sent/execute").asText(), arguments, LONG)
+                            client.execute(step.at("/sent/execute").asText(), arguments, TIMEOUT)
                                     .toCompletableFuture());
                     // Some were refused, as recorded.
                     replies.getLast().handle((_, _) -> true).get(20, TimeUnit.SECONDS);
                 }
             }
-            server.played().get(20, TimeUnit.SECONDS);
-            assertThat(heard.closings.poll(20, TimeUnit.SECONDS)).isNotNull();
-            assertThat(heard.events).isEqualTo(expectedEvents);
+            server.completion().get(20, TimeUnit.SECONDS);
+            assertThat(listener.closeReasons.poll(20, TimeUnit.SECONDS)).isNotNull();
+            assertThat(listener.events).isEqualTo(expectedEvents);
         }
     }
 
-    private static List<String> dialogue(String name) throws IOException {
+    private static List<String> loadRecording(String name) throws IOException {
         try (var stream = QmpClientTest.class.getResourceAsStream("/qmp/" + name + ".jsonl")) {
             assertThat(stream).isNotNull();
             return new String(stream.readAllBytes(), java.nio.charset.StandardCharsets.UTF_8)
@@ -106,17 +106,17 @@ class QmpClientTest {
     }
 
     @Test
-    void aRefusalCarriesClassAndDescription() throws Exception {
+    void errorReplyCarriesClassAndDescription() throws Exception {
         try (var _ =
                         serve(
                                 GREETING,
                                 NEGOTIATION,
-                                AGREEMENT,
+                                NEGOTIATION_REPLY,
                                 QUERY,
                                 "{\"received\":{\"id\":2,\"error\":{\"class\":\"GenericError\",\"desc\":\"no such thing\"}}}",
                                 "{\"silence\":true}");
                 var client = connect()) {
-            assertThatThrownBy(() -> Waiting.reply(client.execute("query-status", LONG)))
+            assertThatThrownBy(() -> Await.result(client.execute("query-status", TIMEOUT)))
                     .isInstanceOfSatisfying(
                             QmpException.class,
                             e -> {
@@ -128,28 +128,28 @@ class QmpClientTest {
     }
 
     @Test
-    void aLostConnectionFailsWhatWaitsAndIsToldOnce() throws Exception {
-        try (var _ = serve(GREETING, NEGOTIATION, AGREEMENT, QUERY);
+    void disconnectFailsPendingCommandsAndNotifiesListenerOnce() throws Exception {
+        try (var _ = serve(GREETING, NEGOTIATION, NEGOTIATION_REPLY, QUERY);
                 var client = connect()) {
-            assertThatThrownBy(() -> Waiting.reply(client.execute("query-status", LONG)))
+            assertThatThrownBy(() -> Await.result(client.execute("query-status", TIMEOUT)))
                     .isInstanceOfSatisfying(
                             QmpException.class,
                             e -> assertThat(e.kind()).isEqualTo(QmpException.Kind.LOST));
-            assertThat(heard.closings.poll(20, TimeUnit.SECONDS)).isEqualTo("end of file");
+            assertThat(listener.closeReasons.poll(20, TimeUnit.SECONDS)).isEqualTo("end of file");
             client.close();
-            assertThat(heard.closings).isEmpty();
-            assertThatThrownBy(() -> Waiting.reply(client.execute("query-status", LONG)))
+            assertThat(listener.closeReasons).isEmpty();
+            assertThatThrownBy(() -> Await.result(client.execute("query-status", TIMEOUT)))
                     .hasMessageContaining("disconnected");
         }
     }
 
     @Test
-    void aCommandWithoutReplyTimesOutAndTheConnectionLives() throws Exception {
+    void commandTimeoutLeavesConnectionOpen() throws Exception {
         try (var _ =
                         serve(
                                 GREETING,
                                 NEGOTIATION,
-                                AGREEMENT,
+                                NEGOTIATION_REPLY,
                                 QUERY,
                                 "{\"sent\":{\"execute\":\"cont\",\"id\":3}}",
                                 "{\"received\":{\"return\":{\"late\":true},\"id\":2}}",
@@ -157,102 +157,102 @@ class QmpClientTest {
                                 "{\"silence\":true}");
                 var client = connect()) {
             assertThatThrownBy(() ->
-                            Waiting.reply(client.execute("query-status", Duration.ofMillis(50))))
+                            Await.result(client.execute("query-status", Duration.ofMillis(50))))
                     .isInstanceOfSatisfying(
                             QmpException.class,
                             e -> assertThat(e.kind()).isEqualTo(QmpException.Kind.TIMED_OUT));
-            Waiting.reply(client.execute("cont", LONG));
+            Await.result(client.execute("cont", TIMEOUT));
             assertThat(client.isOpen()).isTrue();
         }
     }
 
     @Test
-    void anOutOfBandCommandIsMarkedSo() throws Exception {
+    void sendsOutOfBandCommandAsExecOob() throws Exception {
         try (var server =
                         serve(
                                 GREETING,
                                 NEGOTIATION,
-                                AGREEMENT,
+                                NEGOTIATION_REPLY,
                                 "{\"sent\":{\"exec-oob\":\"query-yank\",\"id\":2}}",
                                 "{\"received\":{\"return\":[],\"id\":2}}");
                 var client = connect()) {
-            Waiting.reply(client.executeOutOfBand("query-yank", QmpClient.arguments(), LONG));
-            server.played().get(20, TimeUnit.SECONDS);
+            Await.result(client.executeOutOfBand("query-yank", QmpClient.arguments(), TIMEOUT));
+            server.completion().get(20, TimeUnit.SECONDS);
         }
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"garbage\\n", "[1,2]\\n", "{\\\"neither\\\":1}\\n"})
-    void garbageClosesTheConnection(String garbage) throws Exception {
+    void closesConnectionOnMalformedMessage(String malformedMessage) throws Exception {
         try (var _ =
                         serve(
                                 GREETING,
                                 NEGOTIATION,
-                                AGREEMENT,
-                                "{\"raw\":\"" + garbage + "\"}",
+                                NEGOTIATION_REPLY,
+                                "{\"raw\":\"" + malformedMessage + "\"}",
                                 "{\"silence\":true}");
                 var client = connect()) {
-            assertThat(heard.closings.poll(20, TimeUnit.SECONDS)).contains("protocol error");
+            assertThat(listener.closeReasons.poll(20, TimeUnit.SECONDS)).contains("protocol error");
             assertThat(client.isOpen()).isFalse();
         }
     }
 
     @Test
-    void aLineWithoutEndIsNotCollectedForEver() throws Exception {
-        var line = "x".repeat(QmpLines.LONGEST + 20_000);
-        try (var _ = serve(GREETING, NEGOTIATION, AGREEMENT, "{\"raw\":\"" + line + "\"}");
+    void closesConnectionWhenLineExceedsLimit() throws Exception {
+        var line = "x".repeat(QmpLineReader.MAX_LINE_BYTES + 20_000);
+        try (var _ = serve(GREETING, NEGOTIATION, NEGOTIATION_REPLY, "{\"raw\":\"" + line + "\"}");
                 var _ = connect()) {
-            assertThat(heard.closings.poll(30, TimeUnit.SECONDS)).contains("line exceeds");
+            assertThat(listener.closeReasons.poll(30, TimeUnit.SECONDS)).contains("line exceeds");
         }
     }
 
     @Test
-    void nobodyThereIsAnErrorAfterPatience() {
+    void connectFailsAfterTimeoutWhenSocketIsMissing() {
         assertThatThrownBy(() ->
-                        Waiting.reply(
+                        Await.result(
                                 QmpClient.connect(
                                         dir.resolve("none"),
                                         Duration.ofMillis(100),
-                                        heard,
-                                        QmpTap.NONE)))
+                                        listener,
+                                        QmpRecorder.NONE)))
                 .isInstanceOf(QmpException.class)
                 .hasMessageContaining("cannot connect");
     }
 
     @Test
-    void aServerThatNeverGreetsIsGivenUp() throws Exception {
+    void connectFailsWhenServerSendsNoGreeting() throws Exception {
         try (var _ = serve("{\"silence\":true}")) {
             assertThatThrownBy(() ->
-                            Waiting.reply(
+                            Await.result(
                                     QmpClient.connect(
                                             dir.resolve("qmp"),
                                             Duration.ofMillis(200),
-                                            heard,
-                                            QmpTap.NONE)))
+                                            listener,
+                                            QmpRecorder.NONE)))
                     .isInstanceOf(QmpException.class)
                     .hasMessageContaining("is hung");
         }
         // It may only be paused: nobody has lost anything.
-        assertThat(heard.closings).isEmpty();
+        assertThat(listener.closeReasons).isEmpty();
     }
 
     @Test
-    void aDialogueIsRecordedAsItIsReplayed() throws Exception {
+    void recordsSessionInReplayFormat() throws Exception {
         var file = dir.resolve("record.jsonl");
         var script =
                 List.of(
                         GREETING,
                         NEGOTIATION,
-                        AGREEMENT,
+                        NEGOTIATION_REPLY,
                         QUERY,
                         "{\"received\":{\"return\":{},\"id\":2}}");
         try (var server = new ScriptedQmpServer(dir.resolve("qmp"), script);
                 var client =
-                        Waiting.reply(
+                        Await.result(
                                 QmpClient.connect(
-                                        dir.resolve("qmp"), LONG, heard, QmpTap.into(file)))) {
-            Waiting.reply(client.execute("query-status", LONG));
-            server.played().get(20, TimeUnit.SECONDS);
+                                        dir.resolve("qmp"), TIMEOUT, listener, QmpRecorder.toFile(file)))) {
+            Await.result(client.execute("query-status", TIMEOUT));
+            server.completion().get(20, TimeUnit.SECONDS);
         }
         assertThat(Files.readAllLines(file)).isEqualTo(script);
     }

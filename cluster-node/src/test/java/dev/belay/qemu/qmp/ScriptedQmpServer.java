@@ -18,52 +18,52 @@ public final class ScriptedQmpServer implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final ServerSocketChannel server;
-    private final CompletableFuture<Void> played = new CompletableFuture<>();
+    private final CompletableFuture<Void> completion = new CompletableFuture<>();
 
     /**
-     * @param script lines as {@link QmpTap#into} records them; a line {@code {"raw":"…"}} is said
+     * @param script lines as {@link QmpRecorder#toFile} records them; a line {@code {"raw":"…"}} is said
      *     as it stands, {@code {"silence":true}} keeps the connection open without a word
      */
     public ScriptedQmpServer(Path socket, List<String> script) throws IOException {
         server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
         server.bind(UnixDomainSocketAddress.of(socket));
-        Thread.ofVirtual().start(() -> play(script));
+        Thread.ofVirtual().start(() -> replay(script));
     }
 
     /** Fails when we said other things than recorded. */
-    public CompletableFuture<Void> played() {
-        return played;
+    public CompletableFuture<Void> completion() {
+        return completion;
     }
 
-    private void play(List<String> script) {
+    private void replay(List<String> script) {
         try (var client = server.accept()) {
-            var heard = new QmpLines(client);
+            var reader = new QmpLineReader(client);
             for (var line : script) {
-                step(client, heard, JSON.readTree(line));
+                runStep(client, reader, JSON.readTree(line));
             }
-            played.complete(null);
+            completion.complete(null);
         } catch (IOException | RuntimeException e) {
-            played.completeExceptionally(e);
+            completion.completeExceptionally(e);
         }
     }
 
-    private void step(SocketChannel client, QmpLines heard, JsonNode step) throws IOException {
+    private void runStep(SocketChannel client, QmpLineReader reader, JsonNode step) throws IOException {
         if (step.has("received")) {
-            say(client, step.get("received").toString() + "\r\n");
+            send(client, step.get("received").toString() + "\r\n");
         } else if (step.has("raw")) {
-            say(client, step.get("raw").asText());
+            send(client, step.get("raw").asText());
         } else if (step.has("silence")) {
-            heard.next();
+            reader.readLine();
         } else {
-            var line = heard.next();
-            var said = line == null ? null : JSON.readTree(line);
-            if (!step.get("sent").equals(said)) {
-                throw new IOException("Expected " + step.get("sent") + ", but heard " + said);
+            var line = reader.readLine();
+            var command = line == null ? null : JSON.readTree(line);
+            if (!step.get("sent").equals(command)) {
+                throw new IOException("Expected " + step.get("sent") + ", but heard " + command);
             }
         }
     }
 
-    private static void say(SocketChannel client, String text) throws IOException {
+    private static void send(SocketChannel client, String text) throws IOException {
         var bytes = ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8));
         while (bytes.hasRemaining()) {
             client.write(bytes);

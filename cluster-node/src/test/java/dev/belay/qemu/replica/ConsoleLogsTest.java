@@ -20,39 +20,39 @@ class ConsoleLogsTest {
     @SuppressWarnings("NullAway.Init")
     private Path dir;
 
-    private ReplicaFiles wrote(VmName vm, int epoch, String text) throws IOException {
+    private ReplicaFiles writeLog(VmName vm, int epoch, String text) throws IOException {
         var files = ReplicaFiles.of(dir, vm, new Epoch(epoch));
         Files.createDirectories(files.dir());
-        Files.writeString(files.serial(), text);
+        Files.writeString(files.serialLog(), text);
         return files;
     }
 
-    private Optional<String> last(VmName vm) throws IOException {
-        return ConsoleLogs.last(dir, vm).map(ConsoleLog::text);
+    private Optional<String> latestLog(VmName vm) throws IOException {
+        return ConsoleLogs.readLatest(dir, vm).map(ConsoleLog::text);
     }
 
     @Test
-    void theNewestThatWroteAnythingIsHeard() throws IOException {
-        assertThat(last(WEB)).isEmpty();
-        wrote(WEB, 9, "the first\n");
-        wrote(WEB, 10, "the second\n");
-        wrote(WEB, 11, "");
+    void readsNewestLogThatIsNotEmpty() throws IOException {
+        assertThat(latestLog(WEB)).isEmpty();
+        writeLog(WEB, 9, "the first\n");
+        writeLog(WEB, 10, "the second\n");
+        writeLog(WEB, 11, "");
 
-        assertThat(last(WEB)).hasValue("the second\n");
-        assertThat(last(new VmName("web-2"))).isEmpty();
+        assertThat(latestLog(WEB)).hasValue("the second\n");
+        assertThat(latestLog(new VmName("web-2"))).isEmpty();
     }
 
     @Test
-    void whatItSaidLastOutlivesItsRun() throws IOException {
-        wrote(WEB, 1, "old\n").delete();
-        wrote(WEB, 2, "kernel panic\n").delete();
-        wrote(WEB, 3, "").delete();
+    void keepsLastLogAfterReplicaIsDeleted() throws IOException {
+        writeLog(WEB, 1, "old\n").delete();
+        writeLog(WEB, 2, "kernel panic\n").delete();
+        writeLog(WEB, 3, "").delete();
 
-        assertThat(ConsoleLogs.last(dir, WEB))
+        assertThat(ConsoleLogs.readLatest(dir, WEB))
                 .hasValue(new ConsoleLog(new Epoch(2), "kernel panic\n"));
-        assertThat(ReplicaFiles.all(dir)).isEmpty();
-        try (var kept = Files.list(dir.resolve("consoles"))) {
-            assertThat(kept)
+        assertThat(ReplicaFiles.listAll(dir)).isEmpty();
+        try (var savedLogs = Files.list(dir.resolve("consoles"))) {
+            assertThat(savedLogs)
                     .singleElement()
                     .satisfies(file ->
                             assertThat(Files.getPosixFilePermissions(file))
@@ -61,23 +61,23 @@ class ConsoleLogsTest {
     }
 
     @Test
-    void onlyItsEndIsKeptAndOnlyOfTheNewestVms() throws IOException {
-        wrote(WEB, 1, "x".repeat(ConsoleLog.MOST) + "the end").delete();
-        assertThat(last(WEB).orElseThrow()).hasSize(ConsoleLog.MOST).endsWith("xthe end");
+    void limitsSizeAndNumberOfSavedLogs() throws IOException {
+        writeLog(WEB, 1, "x".repeat(ConsoleLog.MAX_BYTES) + "the end").delete();
+        assertThat(latestLog(WEB).orElseThrow()).hasSize(ConsoleLog.MAX_BYTES).endsWith("xthe end");
 
-        for (int vm = 0; vm < 70; vm++) {
-            wrote(new VmName("vm-" + vm), 1, "hello\n").delete();
+        for (int i = 0; i < 70; i++) {
+            writeLog(new VmName("vm-" + i), 1, "hello\n").delete();
         }
-        try (var kept = Files.list(dir.resolve("consoles"))) {
-            assertThat(kept).hasSize(64);
+        try (var savedLogs = Files.list(dir.resolve("consoles"))) {
+            assertThat(savedLogs).hasSize(64);
         }
     }
 
     @Test
-    void whatWasShortenedAMomentAgoIsThereToo() throws IOException {
-        var files = wrote(WEB, 1, "and after\n");
-        Files.writeString(ReplicaLogs.before(files.serial()), "before ");
+    void includesRotatedLog() throws IOException {
+        var files = writeLog(WEB, 1, "and after\n");
+        Files.writeString(ReplicaLogRotator.rotatedFile(files.serialLog()), "before ");
 
-        assertThat(last(WEB)).hasValue("before and after\n");
+        assertThat(latestLog(WEB)).hasValue("before and after\n");
     }
 }

@@ -11,8 +11,8 @@ import org.junit.jupiter.api.Test;
 
 class GuestAddressesTest {
     @Test
-    void onlyAddressesOfTheVmsOwnCardsAreTold() throws IOException {
-        var told =
+    void reportsOnlyAddressesOfConfiguredNics() throws IOException {
+        var agentReply =
                 new ObjectMapper()
                         .readTree(
                                 """
@@ -21,11 +21,11 @@ class GuestAddressesTest {
                                    [{"ip-address": "192.0.2.7"}, {"ip-address": "fe80::1%4"}, {"ip-address": "no address"}]}]
                                 """);
 
-        var cards =
-                GuestAddresses.ofCards(
-                        List.of(new NicSpec("br0", "52:54:00:ab:34:56", Optional.empty())), told);
+        var nics =
+                GuestAddresses.addressesByNic(
+                        List.of(new NicSpec("br0", "52:54:00:ab:34:56", Optional.empty())), agentReply);
 
-        assertThat(cards.toString())
+        assertThat(nics.toString())
                 .isEqualTo(
                         "[{\"bridge\":\"br0\",\"mac\":\"52:54:00:ab:34:56\",\"addresses\":[\"192.0.2.7\",\"fe80::1\"]}]");
     }

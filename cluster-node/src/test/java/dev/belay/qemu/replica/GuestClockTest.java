@@ -19,88 +19,88 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(300)
 @SuppressWarnings("NullAway.Init")
 class GuestClockTest {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     @TempDir private Path dir;
 
     private Replica replica;
-    private Process idle;
-    private PlayedAgent agent;
+    private Process dummyProcess;
+    private FakeGuestAgent agent;
     private GuestClock clock;
 
     @BeforeEach
-    void begin() throws IOException {
-        var found = new FoundReplica(dir);
-        idle = new ProcessBuilder("sleep", "1000").start();
-        replica = found.replica(idle.pid(), true);
-        agent = new PlayedAgent(found.files().agent());
+    void setUp() throws IOException {
+        var fixture = new RunningReplicaFixture(dir);
+        dummyProcess = new ProcessBuilder("sleep", "1000").start();
+        replica = fixture.createReplica(dummyProcess.pid(), true);
+        agent = new FakeGuestAgent(fixture.files().agentSocket());
         clock = new GuestClock(replica);
     }
 
     @AfterEach
-    void end() throws IOException {
-        replica.connections().release();
+    void tearDown() throws IOException {
+        replica.connections().detach();
         agent.close();
-        idle.destroyForcibly();
+        dummyProcess.destroyForcibly();
     }
 
     /** Nobody knows how long a guest stood on its way here. */
     @Test
-    void itIsSetAtFirstAndWhenShortPausesHaveAddedUp() {
+    void setsClockInitiallyAndAfterShortPausesAccumulate() {
         var before = Instant.now();
 
-        clock.keep();
+        clock.start();
 
-        until(() -> agent.times.size() == 1);
-        assertThat(agent.times.getFirst()).isBetween(before, Instant.now());
+        awaitUntil(() -> agent.clockUpdates.size() == 1);
+        assertThat(agent.clockUpdates.getFirst()).isBetween(before, Instant.now());
 
         for (int checkpoint = 0; checkpoint < 15; checkpoint++) {
-            pause(Duration.ofMillis(30));
+            simulatePause(Duration.ofMillis(30));
         }
 
-        until(() -> agent.times.size() == 2);
+        awaitUntil(() -> agent.clockUpdates.size() == 2);
     }
 
     @Test
-    void aClockThatIsAheadIsLeftAlone() {
-        agent.time = Instant.now().plus(Duration.ofHours(1));
+    void doesNotSetClockBackward() {
+        agent.guestTime = Instant.now().plus(Duration.ofHours(1));
 
-        clock.keep();
+        clock.start();
 
-        until(() -> agent.orders.contains("guest-get-time"));
+        awaitUntil(() -> agent.commands.contains("guest-get-time"));
         // A second talk shows that the first one is over.
-        pause(Duration.ofSeconds(1));
-        until(() -> asked("guest-get-time") == 2);
-        assertThat(agent.times).isEmpty();
+        simulatePause(Duration.ofSeconds(1));
+        awaitUntil(() -> commandCount("guest-get-time") == 2);
+        assertThat(agent.clockUpdates).isEmpty();
     }
 
     @Test
-    void whatItLosesIsToldForAsLongAsItsAgentDoesNotSetIt() {
+    void reportsLagUntilAgentSetsClock() {
         agent.refusesToSetTime = true;
-        pause(Duration.ofMillis(900));
-        clock.keep();
-        until(() -> asked("guest-set-time") >= 2);
+        simulatePause(Duration.ofMillis(900));
+        clock.start();
+        awaitUntil(() -> commandCount("guest-set-time") >= 2);
         assertThat(clock.lag()).as("less than a second").isEmpty();
 
-        pause(Duration.ofSeconds(2));
+        simulatePause(Duration.ofSeconds(2));
 
         assertThat(clock.lag()).contains(Duration.ofMillis(2900));
 
         agent.refusesToSetTime = false;
 
-        until(() -> clock.lag().isEmpty());
-        assertThat(agent.times).hasSize(1);
+        awaitUntil(() -> clock.lag().isEmpty());
+        assertThat(agent.clockUpdates).hasSize(1);
     }
 
     @Test
-    void pausesOfASecondCopyOrOfAnEarlierBootDoNotCount() {
+    void markLagUnknownAndGuestResetDiscardEarlierPauses() {
         agent.refusesToSetTime = true;
-        clock.keep();
-        until(() -> asked("guest-set-time") >= 2);
+        clock.start();
+        awaitUntil(() -> commandCount("guest-set-time") >= 2);
 
-        pause(Duration.ofHours(1));
-        clock.followed();
-        pause(Duration.ofSeconds(2));
+        simulatePause(Duration.ofHours(1));
+        clock.markLagUnknown();
+        simulatePause(Duration.ofSeconds(2));
 
         assertThat(clock.lag()).contains(Duration.ofSeconds(2));
 
@@ -110,36 +110,36 @@ class GuestClockTest {
     }
 
     @Test
-    void aResetWhileItIsSetLeavesNoCredit() {
+    void guestResetDuringClockUpdateDoesNotHideLaterPauses() {
         agent.onSetTime = () -> clock.onEvent("RESET", System.nanoTime());
-        pause(Duration.ofHours(1));
-        clock.keep();
-        until(() -> agent.times.size() == 1);
+        simulatePause(Duration.ofHours(1));
+        clock.start();
+        awaitUntil(() -> agent.clockUpdates.size() == 1);
 
-        until(() -> {
-            pause(Duration.ofMillis(500));
-            return agent.times.size() > 1;
+        awaitUntil(() -> {
+            simulatePause(Duration.ofMillis(500));
+            return agent.clockUpdates.size() > 1;
         });
     }
 
     @Test
-    void aPauseIsNotToldBeforeTheAgentWasAsked() {
-        pause(Duration.ofSeconds(10));
+    void reportsNoLagBeforeFirstAttemptToSetClock() {
+        simulatePause(Duration.ofSeconds(10));
 
         assertThat(clock.lag()).isEmpty();
     }
 
-    private void pause(Duration length) {
+    private void simulatePause(Duration duration) {
         long now = System.nanoTime();
         clock.onEvent("STOP", now);
-        clock.onEvent("RESUME", now + length.toNanos());
+        clock.onEvent("RESUME", now + duration.toNanos());
     }
 
-    private int asked(String order) {
-        return Collections.frequency(agent.orders, order);
+    private int commandCount(String command) {
+        return Collections.frequency(agent.commands, command);
     }
 
-    private static void until(Callable<Boolean> condition) {
-        Awaitility.await().atMost(PATIENCE).until(condition);
+    private static void awaitUntil(Callable<Boolean> condition) {
+        Awaitility.await().atMost(TIMEOUT).until(condition);
     }
 }

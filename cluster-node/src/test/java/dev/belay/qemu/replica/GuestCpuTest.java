@@ -8,33 +8,33 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class GuestCpuTest {
-    private static final String OWN = "AMD EPYC 9354 32-Core Processor";
+    private static final String HOST_CPU = "AMD EPYC 9354 32-Core Processor";
 
     @Test
-    void aQemuThatRejectsTheModelIsQuoted() {
+    void includesQemuErrorWhenModelIsRejected() {
         assertThatThrownBy(() ->
                         GuestCpu.from(new Tool.Result(1, "CPU model 'host' requires KVM"), "host"))
                 .hasMessageContaining("'host' requires KVM");
     }
 
     @Test
-    void aModelThatMeansTheServersOwnCpuCarriesItsName() {
-        assertThat(GuestCpu.model("host", OWN)).isEqualTo("host (" + OWN + ")");
-        assertThat(GuestCpu.model("max,-avx512f", OWN)).isEqualTo("max,-avx512f (" + OWN + ")");
-        assertThat(GuestCpu.model("EPYC-Genoa", OWN)).isEqualTo("EPYC-Genoa");
-        assertThat(GuestCpu.model("", OWN)).isEqualTo("default");
+    void appendsHostCpuNameToHostDependentModels() {
+        assertThat(GuestCpu.describeModel("host", HOST_CPU)).isEqualTo("host (" + HOST_CPU + ")");
+        assertThat(GuestCpu.describeModel("max,-avx512f", HOST_CPU)).isEqualTo("max,-avx512f (" + HOST_CPU + ")");
+        assertThat(GuestCpu.describeModel("EPYC-Genoa", HOST_CPU)).isEqualTo("EPYC-Genoa");
+        assertThat(GuestCpu.describeModel("", HOST_CPU)).isEqualTo("default");
     }
 
     @Test
-    void itsNameIsTheOneThatTheKernelTells() {
+    void parsesModelNameFromCpuinfo() {
         assertThat(
-                        GuestCpu.name(
+                        GuestCpu.parseModelName(
                                 Stream.of(
                                         "processor\t: 0",
                                         "model\t\t: 17",
-                                        "model name\t: " + OWN,
+                                        "model name\t: " + HOST_CPU,
                                         "model name\t: another")))
-                .isEqualTo(OWN);
-        assertThat(GuestCpu.name(Stream.of("processor\t: 0"))).isEqualTo("of unknown name");
+                .isEqualTo(HOST_CPU);
+        assertThat(GuestCpu.parseModelName(Stream.of("processor\t: 0"))).isEqualTo("of unknown name");
     }
 }

@@ -2,7 +2,7 @@ package dev.belay.qemu.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.model.GuestSystem;
+import dev.belay.model.GuestOs;
 import dev.belay.model.Hardware;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
@@ -18,7 +18,7 @@ class WindowsTimeTest {
         "America/New_York, 2026-07-15T00:00:00Z, TZ=VMT+4:00",
         "Asia/Kathmandu, 2026-01-15T00:00:00Z, TZ=VMT-5:45"
     })
-    void qemuGetsTheZonesCurrentOffset(String zone, Instant now, String expected) {
+    void passesCurrentZoneOffsetToQemu(String zone, Instant now, String expected) {
         var spec = VmSpec.of(new VmName("dc"), 64);
 
         assertThat(QemuCommand.environment(spec, now)).isEmpty();
@@ -36,9 +36,9 @@ class WindowsTimeTest {
         "WINDOWS, 60, false",
         "WINDOWS, 18000, true"
     })
-    void aClockThatIsAheadIsSetOnlyForWindowsAndOnlyIfFar(
-            GuestSystem system, int ahead, boolean isWrong) {
-        assertThat(GuestClock.isWrong(system, Instant.EPOCH.plusSeconds(ahead), Instant.EPOCH))
-                .isEqualTo(isWrong);
+    void setsClockBackwardOnlyIfWindowsGuestIsFarAhead(
+            GuestOs guestOs, int secondsAhead, boolean needsCorrection) {
+        assertThat(GuestClock.needsCorrection(guestOs, Instant.EPOCH.plusSeconds(secondsAhead), Instant.EPOCH))
+                .isEqualTo(needsCorrection);
     }
 }

@@ -13,7 +13,7 @@ final class BackupTypes {
     private BackupTypes() {}
 
     static void register(KryoTypes.Registry registry) {
-        registry.part(800, SnapshotRecord.class, since(4));
+        registry.nested(800, SnapshotRecord.class, since(4));
         registry.persisted(
                 801, "cluster.SnapshotStarted/1", BackupPlanEvent.SnapshotStarted.class, since(4));
         registry.persisted(
@@ -22,15 +22,15 @@ final class BackupTypes {
                 803, "cluster.SnapshotFailed/1", BackupPlanEvent.SnapshotFailed.class, since(4));
         registry.persisted(
                 804, "cluster.BackupRemoved/1", BackupPlanEvent.BackupRemoved.class, since(4));
-        registry.part(805, BackupPlanInput.RecordSnapshot.class, since(4));
-        registry.part(806, BackupPlanInput.RemoveBackup.class, since(4));
-        registry.part(807, BackupPlanInput.RestartSchedule.class, since(4));
+        registry.nested(805, BackupPlanInput.RecordSnapshot.class, since(4));
+        registry.nested(806, BackupPlanInput.RemoveBackup.class, since(4));
+        registry.nested(807, BackupPlanInput.RestartSchedule.class, since(4));
         registry.persisted(808, "cluster.state.BackupLocks/1", BackupLocks.class, since(4));
         registry.persisted(809, "cluster.BackupLocked/1", BackupLocks.BackupLocked.class, since(4));
         registry.persisted(
                 810, "cluster.BackupUnlocked/1", BackupLocks.BackupUnlocked.class, since(4));
-        registry.part(811, BackupLocks.LockBackup.class, since(4));
-        registry.part(812, BackupLocks.UnlockBackup.class, since(4));
-        registry.part(813, VmInput.UndoRevert.class, since(4));
+        registry.nested(811, BackupLocks.LockBackup.class, since(4));
+        registry.nested(812, BackupLocks.UnlockBackup.class, since(4));
+        registry.nested(813, VmInput.UndoRevert.class, since(4));
     }
 }

@@ -16,47 +16,47 @@ import org.apache.pekko.actor.typed.ActorRefResolver;
 
 /** Objects to bytes and back, for a fixed set of types. Thread-safe; needs no actor system. */
 public final class KryoCodec {
-    private static final int FIRST_BUFFER = 512;
-    private static final int LARGEST = 16 << 20;
-    private static final int POOLED = 16;
+    private static final int INITIAL_BUFFER_BYTES = 512;
+    private static final int MAX_BUFFER_BYTES = 16 << 20;
+    private static final int POOL_SIZE = 16;
 
     private final TypeTable types;
     private final KryoFactory factory;
-    private final IntSupplier version;
+    private final IntSupplier clusterVersion;
 
     /** By the old parts that they read and write. */
-    private final Map<List<OldPart<?>>, Pool<Kryo>> kryos = new ConcurrentHashMap<>();
+    private final Map<List<LegacyFormat<?>>, Pool<Kryo>> kryoPools = new ConcurrentHashMap<>();
 
-    private final Pool<Output> outputs =
-            new Pool<>(true, false, POOLED) {
+    private final Pool<Output> outputPool =
+            new Pool<>(true, false, POOL_SIZE) {
                 @Override
                 protected Output create() {
-                    return new Output(FIRST_BUFFER, LARGEST);
+                    return new Output(INITIAL_BUFFER_BYTES, MAX_BUFFER_BYTES);
                 }
             };
 
     /**
-     * @param version that of the cluster
+     * @param clusterVersion that of the cluster
      */
     KryoCodec(
             TypeTable types,
-            Supplier<ActorRefResolver> actorRefs,
+            Supplier<ActorRefResolver> actorRefResolver,
             ClassLoader classLoader,
-            IntSupplier version) {
+            IntSupplier clusterVersion) {
         this.types = types;
-        this.version = version;
-        factory = new KryoFactory(types, actorRefs, classLoader);
+        this.clusterVersion = clusterVersion;
+        factory = new KryoFactory(types, actorRefResolver, classLoader);
     }
 
-    private Pool<Kryo> kryos(List<OldPart<?>> parts) {
-        return kryos.computeIfAbsent(
-                parts,
+    private Pool<Kryo> poolFor(List<LegacyFormat<?>> legacyFormats) {
+        return kryoPools.computeIfAbsent(
+                legacyFormats,
                 _ ->
-                        new Pool<>(true, false, POOLED) {
+                        new Pool<>(true, false, POOL_SIZE) {
                             @Override
                             protected Kryo create() {
                                 var kryo = factory.create();
-                                parts.forEach(part -> part.usedBy(kryo));
+                                legacyFormats.forEach(format -> format.installIn(kryo));
                                 return kryo;
                             }
                         });
@@ -79,7 +79,7 @@ public final class KryoCodec {
 
     /** The name under which {@code object} is written. */
     public String manifest(Object object) {
-        return types.written(object)
+        return types.toWireValue(object)
                 .manifest()
                 .orElseThrow(() ->
                         new IllegalArgumentException(
@@ -94,12 +94,12 @@ public final class KryoCodec {
 
     /** Whether {@code manifest} is only read, and upcast. */
     public boolean isUpcast(String manifest) {
-        return types.reading(manifest).map(TypeTable.Reading::isUpcast).orElse(false);
+        return types.findEntry(manifest).map(TypeTable.ManifestEntry::isUpcast).orElse(false);
     }
 
     /** The first cluster version in which all nodes understand this object. */
-    public int needed(Object object) {
-        return types.needed(object);
+    public int requiredVersion(Object object) {
+        return types.requiredVersion(object);
     }
 
     /**
@@ -108,11 +108,11 @@ public final class KryoCodec {
      * @throws IllegalStateException when there may be nodes that do not understand it
      */
     public byte[] toBytes(Object object) {
-        int spoken = version.getAsInt();
-        if (spoken < ClusterVersion.NEWEST && types.needed(object) > spoken) {
+        int currentVersion = clusterVersion.getAsInt();
+        if (currentVersion < ClusterVersion.NEWEST && types.requiredVersion(object) > currentVersion) {
             throw new IllegalStateException(
                     "%s requires cluster version %d, but the cluster is at version %d. Older nodes could not read it"
-                            .formatted(manifest(object), types.needed(object), spoken));
+                            .formatted(manifest(object), types.requiredVersion(object), currentVersion));
         }
         return toBytes(object, manifest(object));
     }
@@ -123,14 +123,14 @@ public final class KryoCodec {
      * @param manifest of that form
      */
     public byte[] toBytes(Object object, String manifest) {
-        var pool = kryos(types.reading(manifest).map(TypeTable.Reading::parts).orElse(List.of()));
+        var pool = poolFor(types.findEntry(manifest).map(TypeTable.ManifestEntry::legacyFormats).orElse(List.of()));
         var kryo = pool.obtain();
-        var out = outputs.obtain();
-        boolean isWhole = false;
+        var out = outputPool.obtain();
+        boolean succeeded = false;
         try {
             out.reset();
-            kryo.writeObject(out, types.written(object).value());
-            isWhole = true;
+            kryo.writeObject(out, types.toWireValue(object).value());
+            succeeded = true;
             return out.toBytes();
         } catch (RuntimeException e) {
             throw new IllegalArgumentException(
@@ -139,9 +139,9 @@ public final class KryoCodec {
                     e);
         } finally {
             // After a failure the Kryo's state is unknown, so it is left to the garbage collector.
-            if (isWhole) {
+            if (succeeded) {
                 pool.free(kryo);
-                outputs.free(out);
+                outputPool.free(out);
             }
         }
     }
@@ -151,46 +151,46 @@ public final class KryoCodec {
      *     one object of it
      */
     public Object fromBytes(byte[] bytes, String manifest) throws NotSerializableException {
-        var reading =
-                types.reading(manifest)
+        var entry =
+                types.findEntry(manifest)
                         .orElseThrow(() ->
                                 new NotSerializableException(
                                         "Unknown manifest '%s': either a newer version wrote it, or its type is missing from belay.kryo.types"
                                                 .formatted(manifest)));
-        var object = read(bytes, manifest, reading);
+        var object = read(bytes, manifest, entry);
         try {
-            return reading.toPresent().apply(object);
+            return entry.toCurrent().apply(object);
         } catch (RuntimeException e) {
-            throw unreadable(manifest, "upcaster failed: " + e.getMessage(), e);
+            throw deserializationError(manifest, "upcaster failed: " + e.getMessage(), e);
         }
     }
 
-    private Object read(byte[] bytes, String manifest, TypeTable.Reading reading)
+    private Object read(byte[] bytes, String manifest, TypeTable.ManifestEntry entry)
             throws NotSerializableException {
-        var pool = kryos(reading.parts());
+        var pool = poolFor(entry.legacyFormats());
         var kryo = pool.obtain();
         var in = new Input(bytes);
         Object object;
         try {
             object =
-                    reading.isUpcast() && reading.type().isRecord()
-                            ? kryo.readObject(in, reading.type(), SortedRecordSerializer.INSTANCE)
-                            : kryo.readObject(in, reading.type());
+                    entry.isUpcast() && entry.type().isRecord()
+                            ? kryo.readObject(in, entry.type(), SortedRecordSerializer.INSTANCE)
+                            : kryo.readObject(in, entry.type());
         } catch (RuntimeException e) {
-            throw unreadable(manifest, String.valueOf(e.getMessage()), e);
+            throw deserializationError(manifest, String.valueOf(e.getMessage()), e);
         }
         pool.free(kryo);
         if (object == null || in.position() != bytes.length) {
-            throw unreadable(manifest, (bytes.length - in.position()) + " trailing bytes", null);
+            throw deserializationError(manifest, (bytes.length - in.position()) + " trailing bytes", null);
         }
         return object;
     }
 
-    private static NotSerializableException unreadable(
-            String manifest, String why, @org.jspecify.annotations.Nullable Throwable cause) {
+    private static NotSerializableException deserializationError(
+            String manifest, String reason, @org.jspecify.annotations.Nullable Throwable cause) {
         var failure =
                 new NotSerializableException(
-                        "Cannot deserialize '%s': %s".formatted(manifest, why));
+                        "Cannot deserialize '%s': %s".formatted(manifest, reason));
         if (cause != null) {
             failure.initCause(cause);
         }

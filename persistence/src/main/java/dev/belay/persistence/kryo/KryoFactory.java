@@ -18,70 +18,70 @@ import org.apache.pekko.actor.typed.ActorRefResolver;
 
 /** Makes the Kryo instances of one codec; a Kryo serves one thread at a time. */
 final class KryoFactory {
-    private static final int STRING = 1; // Kryo's own id
-    private static final int LIST = 20;
-    private static final int SET = 21;
-    private static final int MAP = 22;
-    private static final int OPTIONAL = 23;
-    private static final int INSTANT = 24;
-    private static final int DURATION = 25;
-    private static final int UUIDS = 26;
-    private static final int BYTES = 27;
-    private static final int ACTOR_REF = 28;
+    private static final int STRING_ID = 1; // Kryo's own id
+    private static final int LIST_ID = 20;
+    private static final int SET_ID = 21;
+    private static final int MAP_ID = 22;
+    private static final int OPTIONAL_ID = 23;
+    private static final int INSTANT_ID = 24;
+    private static final int DURATION_ID = 25;
+    private static final int UUID_ID = 26;
+    private static final int BYTE_ARRAY_ID = 27;
+    private static final int ACTOR_REF_ID = 28;
 
-    private static final int DEEPEST = 64;
+    private static final int MAX_DEPTH = 64;
 
     private final TypeTable types;
-    private final Supplier<ActorRefResolver> actorRefs;
+    private final Supplier<ActorRefResolver> actorRefResolver;
     private final ClassLoader classLoader;
 
-    KryoFactory(TypeTable types, Supplier<ActorRefResolver> actorRefs, ClassLoader classLoader) {
+    KryoFactory(TypeTable types, Supplier<ActorRefResolver> actorRefResolver, ClassLoader classLoader) {
         this.types = types;
-        this.actorRefs = actorRefs;
+        this.actorRefResolver = actorRefResolver;
         this.classLoader = classLoader;
     }
 
     Kryo create() {
-        var kryo = new ByInterface();
+        var kryo = new InterfaceAwareKryo();
         kryo.setClassLoader(classLoader);
         kryo.setRegistrationRequired(true);
         kryo.setReferences(false);
-        kryo.setMaxDepth(DEEPEST);
-        kryo.register(String.class, new ValueSerializers.Text(), STRING);
-        kryo.register(List.class, new ValueSerializers.Lists(), LIST);
-        kryo.register(Set.class, new ValueSerializers.Sets(), SET);
-        kryo.register(Map.class, new ValueSerializers.Maps(), MAP);
-        kryo.register(Optional.class, new OptionalSerializer(), OPTIONAL);
-        kryo.register(Instant.class, new InstantSerializer(), INSTANT);
-        kryo.register(Duration.class, new DurationSerializer(), DURATION);
-        kryo.register(UUID.class, new ValueSerializers.Uuids(), UUIDS);
-        kryo.register(byte[].class, new ValueSerializers.Bytes(), BYTES);
-        kryo.register(ActorRef.class, new ActorRefSerializer(actorRefs), ACTOR_REF);
+        kryo.setMaxDepth(MAX_DEPTH);
+        kryo.register(String.class, new ValueSerializers.StringSerializer(), STRING_ID);
+        kryo.register(List.class, new ValueSerializers.ListSerializer(), LIST_ID);
+        kryo.register(Set.class, new ValueSerializers.SetSerializer(), SET_ID);
+        kryo.register(Map.class, new ValueSerializers.MapSerializer(), MAP_ID);
+        kryo.register(Optional.class, new OptionalSerializer(), OPTIONAL_ID);
+        kryo.register(Instant.class, new InstantSerializer(), INSTANT_ID);
+        kryo.register(Duration.class, new DurationSerializer(), DURATION_ID);
+        kryo.register(UUID.class, new ValueSerializers.UuidSerializer(), UUID_ID);
+        kryo.register(byte[].class, new ValueSerializers.ByteArraySerializer(), BYTE_ARRAY_ID);
+        kryo.register(ActorRef.class, new ActorRefSerializer(actorRefResolver), ACTOR_REF_ID);
         types.classes().forEach((id, type) -> register(kryo, id, type));
         return kryo;
     }
 
     private void register(Kryo kryo, int id, Class<?> type) {
         if (type.isEnum()) {
-            kryo.register(type, new ValueSerializers.Enums(type), id);
+            kryo.register(type, new ValueSerializers.EnumSerializer(type), id);
         } else {
-            var growing = types.growing(type);
+            var extensibleSerializer = types.extensibleSerializer(type);
             kryo.register(
-                    type, growing.isPresent() ? growing.get() : SortedRecordSerializer.INSTANCE, id);
+                    type, extensibleSerializer.isPresent() ? extensibleSerializer.get() : SortedRecordSerializer.INSTANCE, id);
         }
     }
 
     /** Keeps one registration for all implementations of a collection or of a reference. */
-    private static final class ByInterface extends Kryo {
+    private static final class InterfaceAwareKryo extends Kryo {
         private static final List<Class<?>> INTERFACES =
                 List.of(List.class, Set.class, Map.class, ActorRef.class);
 
         @Override
         @SuppressWarnings("rawtypes") // as Kryo has it
         public Registration getRegistration(Class type) {
-            for (var general : INTERFACES) {
-                if (general.isAssignableFrom(type)) {
-                    return super.getRegistration(general);
+            for (var supertype : INTERFACES) {
+                if (supertype.isAssignableFrom(type)) {
+                    return super.getRegistration(supertype);
                 }
             }
             return super.getRegistration(type);

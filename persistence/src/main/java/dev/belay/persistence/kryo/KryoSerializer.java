@@ -29,7 +29,7 @@ public final class KryoSerializer extends SerializerWithStringManifest {
      *     ids, manifests or classes collide
      */
     public KryoSerializer(ExtendedActorSystem system) {
-        types = TypeTable.of(contributors(system));
+        types = TypeTable.of(loadTypeProviders(system));
         // The resolver is asked for late: the typed system does not exist yet.
         codec =
                 new KryoCodec(
@@ -47,8 +47,8 @@ public final class KryoSerializer extends SerializerWithStringManifest {
     public static SerializationSetup setup() {
         return SerializationSetup.create(system -> {
             var serializer = new KryoSerializer(system);
-            var bound = serializer.types.topLevelTypes();
-            return List.of(SerializerDetails.create("belay-kryo", serializer, bound));
+            var boundTypes = serializer.types.topLevelTypes();
+            return List.of(SerializerDetails.create("belay-kryo", serializer, boundTypes));
         });
     }
 
@@ -59,12 +59,12 @@ public final class KryoSerializer extends SerializerWithStringManifest {
         return ((KryoSerializer) serializer).codec;
     }
 
-    private static List<KryoTypes> contributors(ExtendedActorSystem system) {
-        var contributors = new ArrayList<KryoTypes>();
+    private static List<KryoTypes> loadTypeProviders(ExtendedActorSystem system) {
+        var providers = new ArrayList<KryoTypes>();
         for (var name : system.settings().config().getStringList("belay.kryo.types")) {
             try {
                 var type = Class.forName(name, true, system.dynamicAccess().classLoader());
-                contributors.add((KryoTypes) type.getConstructor().newInstance());
+                providers.add((KryoTypes) type.getConstructor().newInstance());
             } catch (ReflectiveOperationException | ClassCastException e) {
                 throw new IllegalArgumentException(
                         "Invalid entry '%s' in belay.kryo.types: must be a public class that implements KryoTypes"
@@ -72,7 +72,7 @@ public final class KryoSerializer extends SerializerWithStringManifest {
                         e);
             }
         }
-        return contributors;
+        return providers;
     }
 
     @Override

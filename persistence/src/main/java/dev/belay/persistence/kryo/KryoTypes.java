@@ -44,22 +44,22 @@ public interface KryoTypes {
         /**
          * A message between nodes, never stored.
          *
-         * @param parts those of its parts that had another form in the first cluster version. They
+         * @param legacyFormats those of its parts that had another form in the first cluster version. They
          *     are written so for as long as nobody uses what is new in them
          */
-        void message(int id, String manifest, Class<?> type, OldPart<?>... parts);
+        void message(int id, String manifest, Class<?> type, LegacyFormat<?>... legacyFormats);
 
         default void message(
-                int id, String manifest, Class<?> type, Since since, OldPart<?>... parts) {
-            message(id, manifest, type, parts);
+                int id, String manifest, Class<?> type, Since since, LegacyFormat<?>... legacyFormats) {
+            message(id, manifest, type, legacyFormats);
             since(since.version(), type);
         }
 
         /** A value inside of others. What is inside of a persisted one must not change either. */
-        void part(int id, Class<?> type);
+        void nested(int id, Class<?> type);
 
-        default void part(int id, Class<?> type, Since since) {
-            part(id, type);
+        default void nested(int id, Class<?> type, Since since) {
+            nested(id, type);
             since(since.version(), type);
         }
 
@@ -67,20 +67,20 @@ public interface KryoTypes {
          * A value inside of others that gets more components in later versions. New ones stand last
          * in the record, and need no new form of what they are stored in.
          *
-         * @param usual what each component is for values from before it existed: this never changes
-         * @param first how many components the record had in the first cluster version
-         * @param later how many it had in the second cluster version, in the third and so on. The
+         * @param defaults what each component is for values from before it existed: this never changes
+         * @param initialCount how many components the record had in the first cluster version
+         * @param laterCounts how many it had in the second cluster version, in the third and so on. The
          *     last number holds for all that follow, and must be what the record has now
          */
-        <R extends Record> void growing(int id, R usual, int first, int... later);
+        <R extends Record> void extensible(int id, R defaults, int initialCount, int... laterCounts);
 
         /**
          * Says what nodes understand only from a cluster version on. Nobody stores or sends it
          * before the cluster has that version.
          *
-         * @param news registered classes, or constants of registered enums
+         * @param additions registered classes, or constants of registered enums
          */
-        void since(int version, Object... news);
+        void since(int version, Object... additions);
 
         /**
          * Writes a stored type as an earlier release did, for as long as nobody uses what is new in
@@ -93,25 +93,25 @@ public interface KryoTypes {
         /**
          * Sends some messages as another record, so that a release's manifest and bytes stay.
          *
-         * @param form registered as a {@link #part}
-         * @param write empty for all messages that this does not apply to
+         * @param wireType registered as a {@link #nested}
+         * @param toWire empty for all messages that this does not apply to
          */
         <W> void sentAs(
                 String manifest,
-                Class<W> form,
-                Function<Object, Optional<W>> write,
-                Function<W, ?> read);
+                Class<W> wireType,
+                Function<Object, Optional<W>> toWire,
+                Function<W, ?> fromWire);
 
         /**
          * Reads an old manifest as its old record, and turns that into the present one.
          *
-         * @param parts those of its parts that had another form then; one that changes again later
-         *     needs another {@link OldPart} here and there
+         * @param legacyFormats those of its parts that had another form then; one that changes again later
+         *     needs another {@link LegacyFormat} here and there
          */
         <O, N> void upcast(
                 String manifest,
-                Class<O> old,
-                Function<? super O, ? extends N> toPresent,
-                OldPart<?>... parts);
+                Class<O> legacyType,
+                Function<? super O, ? extends N> toCurrent,
+                LegacyFormat<?>... legacyFormats);
     }
 }

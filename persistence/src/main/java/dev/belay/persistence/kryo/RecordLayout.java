@@ -72,8 +72,8 @@ final class RecordLayout {
     Object[] values(Object record) {
         var values = new Object[accessors.length];
         try {
-            for (int k = 0; k < values.length; k++) {
-                values[k] = accessors[k].invoke(record);
+            for (int i = 0; i < values.length; i++) {
+                values[i] = accessors[i].invoke(record);
             }
         } catch (ReflectiveOperationException e) {
             throw new KryoException("Cannot read " + constructor.getName(), e);

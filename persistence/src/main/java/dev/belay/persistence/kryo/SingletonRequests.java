@@ -1,9 +1,10 @@
 package dev.belay.persistence.kryo;
 
+import dev.belay.model.WireName;
 import static dev.belay.persistence.kryo.KryoTypes.since;
 
 import dev.belay.decision.access.AccessInput;
-import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.drill.plan.DrillPlanInput;
 import dev.belay.decision.encryption.EncryptionInput;
@@ -22,14 +23,14 @@ import org.apache.pekko.actor.typed.ActorRef;
 final class SingletonRequests {
     private SingletonRequests() {}
 
-    record OptionalAuthor(Object input, Optional<Asked> by, ActorRef<Reply<Object>> replyTo) {}
+    record RequestWithOptionalAudit(Object input, @WireName("by") Optional<RequestAudited> audit, ActorRef<Reply<Object>> replyTo) {}
 
-    record RequiredAuthor(Object input, Asked by, ActorRef<Reply<Object>> replyTo) {}
+    record RequestWithRequiredAudit(Object input, @WireName("by") RequestAudited audit, ActorRef<Reply<Object>> replyTo) {}
 
     static void register(KryoTypes.Registry registry) {
         registry.message(617, "singleton.Request", Request.class, since(3));
-        registry.part(533, OptionalAuthor.class, since(2));
-        registry.part(534, RequiredAuthor.class, since(2));
+        registry.nested(533, RequestWithOptionalAudit.class, since(2));
+        registry.nested(534, RequestWithRequiredAudit.class, since(2));
         Map.of(
                         "cluster.Petition",
                         MembershipInput.class,
@@ -39,40 +40,40 @@ final class SingletonRequests {
                         DrillPlanInput.class,
                         "cluster.BackupWord",
                         BackupPlanInput.class)
-                .forEach((manifest, inputs) ->
+                .forEach((manifest, inputType) ->
                         registry.sentAs(
                                 manifest,
-                                OptionalAuthor.class,
+                                RequestWithOptionalAudit.class,
                                 message ->
-                                        with(inputs, message)
-                                                .map(it ->
-                                                        new OptionalAuthor(
-                                                                it.input(), it.by(), it.replyTo())),
-                                sent -> new Request<>(sent.input(), sent.by(), sent.replyTo())));
+                                        asRequestFor(inputType, message)
+                                                .map(request ->
+                                                        new RequestWithOptionalAudit(
+                                                                request.input(), request.audit(), request.replyTo())),
+                                legacy -> new Request<>(legacy.input(), legacy.audit(), legacy.replyTo())));
         Map.of("access.Plea", AccessInput.class, "cluster.ImageWish", ImageInput.class)
-                .forEach((manifest, inputs) ->
+                .forEach((manifest, inputType) ->
                         registry.sentAs(
                                 manifest,
-                                RequiredAuthor.class,
+                                RequestWithRequiredAudit.class,
                                 message ->
-                                        with(inputs, message)
-                                                .flatMap(it ->
-                                                        it.by()
-                                                                .map(by ->
-                                                                        new RequiredAuthor(
-                                                                                it.input(),
-                                                                                by,
-                                                                                it.replyTo()))),
-                                sent ->
+                                        asRequestFor(inputType, message)
+                                                .flatMap(request ->
+                                                        request.audit()
+                                                                .map(audit ->
+                                                                        new RequestWithRequiredAudit(
+                                                                                request.input(),
+                                                                                audit,
+                                                                                request.replyTo()))),
+                                legacy ->
                                         new Request<>(
-                                                sent.input(),
-                                                Optional.of(sent.by()),
-                                                sent.replyTo())));
+                                                legacy.input(),
+                                                Optional.of(legacy.audit()),
+                                                legacy.replyTo())));
     }
 
     @SuppressWarnings("unchecked") // The values are only passed on.
-    private static Optional<Request<Object, Object>> with(Class<?> inputs, Object message) {
-        return message instanceof Request<?, ?> request && inputs.isInstance(request.input())
+    private static Optional<Request<Object, Object>> asRequestFor(Class<?> inputType, Object message) {
+        return message instanceof Request<?, ?> request && inputType.isInstance(request.input())
                 ? Optional.of((Request<Object, Object>) request)
                 : Optional.empty();
     }

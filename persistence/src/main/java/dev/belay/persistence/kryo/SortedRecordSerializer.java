@@ -32,14 +32,14 @@ final class SortedRecordSerializer extends Serializer<Object> {
     static void writeComponents(
             Kryo kryo, Output out, RecordLayout layout, int[] positions, Object record) {
         var values = layout.values(record);
-        for (int k : positions) {
-            var type = layout.type(k);
+        for (int position : positions) {
+            var type = layout.type(position);
             if (type.isPrimitive()) {
-                kryo.writeObject(out, values[k]);
+                kryo.writeObject(out, values[position]);
             } else if (kryo.isFinal(type)) {
-                kryo.writeObjectOrNull(out, values[k], type);
+                kryo.writeObjectOrNull(out, values[position], type);
             } else {
-                kryo.writeClassAndObject(out, values[k]);
+                kryo.writeClassAndObject(out, values[position]);
             }
         }
     }
@@ -47,14 +47,14 @@ final class SortedRecordSerializer extends Serializer<Object> {
     /** Reads into {@code values}, which holds the defaults for all other positions. */
     static Object readComponents(
             Kryo kryo, Input in, RecordLayout layout, int[] positions, Object[] values) {
-        for (int k : positions) {
-            var type = layout.type(k);
+        for (int position : positions) {
+            var type = layout.type(position);
             if (type.isPrimitive()) {
-                values[k] = kryo.readObject(in, type);
+                values[position] = kryo.readObject(in, type);
             } else if (kryo.isFinal(type)) {
-                values[k] = kryo.readObjectOrNull(in, type);
+                values[position] = kryo.readObjectOrNull(in, type);
             } else {
-                values[k] = kryo.readClassAndObject(in);
+                values[position] = kryo.readClassAndObject(in);
             }
         }
         return layout.create(values);

@@ -12,101 +12,101 @@ import java.util.function.Function;
 
 /** What all {@link KryoTypes} registered; checked, and fixed from then on. */
 final class TypeTable implements KryoTypes.Registry {
-    private static final int FIRST_ID = 100;
+    private static final int MIN_ID = 100;
 
     /** How bytes of a manifest become an object. */
-    record Reading(
+    record ManifestEntry(
             Class<?> type,
-            Function<Object, Object> toPresent,
+            Function<Object, Object> toCurrent,
             boolean isUpcast,
-            List<OldPart<?>> parts) {}
+            List<LegacyFormat<?>> legacyFormats) {}
 
-    private final Map<Integer, Class<?>> classes = new LinkedHashMap<>();
+    private final Map<Integer, Class<?>> classesById = new LinkedHashMap<>();
     private final Map<Class<?>, String> manifests = new LinkedHashMap<>();
-    private final Map<Class<?>, String> earlier = new LinkedHashMap<>();
-    private final Understanding understanding = new Understanding();
-    private final Map<String, Reading> readings = new LinkedHashMap<>();
-    private final Set<String> persisted = new TreeSet<>();
+    private final Map<Class<?>, String> legacyManifests = new LinkedHashMap<>();
+    private final VersionRequirements versionRequirements = new VersionRequirements();
+    private final Map<String, ManifestEntry> entries = new LinkedHashMap<>();
+    private final Set<String> persistedManifests = new TreeSet<>();
 
-    private final Map<String, Function<Object, Optional<?>>> sentForms = new LinkedHashMap<>();
+    private final Map<String, Function<Object, Optional<?>>> wireConverters = new LinkedHashMap<>();
 
     /** What is written for an object. */
-    record Written(Optional<String> manifest, Object value) {}
+    record WireValue(Optional<String> manifest, Object value) {}
 
     private TypeTable() {}
 
-    static TypeTable of(Collection<? extends KryoTypes> contributors) {
+    static TypeTable of(Collection<? extends KryoTypes> providers) {
         var table = new TypeTable();
-        contributors.forEach(types -> types.register(table));
+        providers.forEach(provider -> provider.register(table));
         return table;
     }
 
     @Override
     public void persisted(int id, String manifest, Class<?> type) {
-        part(id, type);
-        name(manifest, type);
-        persisted.add(manifest);
+        nested(id, type);
+        assignManifest(manifest, type);
+        persistedManifests.add(manifest);
     }
 
     @Override
-    public void message(int id, String manifest, Class<?> type, OldPart<?>... parts) {
-        part(id, type);
-        if (parts.length == 0) {
-            name(manifest, type);
+    public void message(int id, String manifest, Class<?> type, LegacyFormat<?>... legacyFormats) {
+        nested(id, type);
+        if (legacyFormats.length == 0) {
+            assignManifest(manifest, type);
         } else {
-            addReading(manifest, new Reading(type, Function.identity(), false, List.of(parts)));
+            addEntry(manifest, new ManifestEntry(type, Function.identity(), false, List.of(legacyFormats)));
             writtenAs(manifest, type);
-            name(manifest + "/2", type);
+            assignManifest(manifest + "/2", type);
         }
     }
 
-    private void name(String manifest, Class<?> type) {
-        addReading(manifest, new Reading(type, Function.identity(), false, List.of()));
+    private void assignManifest(String manifest, Class<?> type) {
+        addEntry(manifest, new ManifestEntry(type, Function.identity(), false, List.of()));
         manifests.put(type, manifest);
     }
 
-    private void addReading(String manifest, Reading reading) {
-        var other = readings.putIfAbsent(manifest, reading);
-        if (other != null) {
+    private void addEntry(String manifest, ManifestEntry entry) {
+        var existing = entries.putIfAbsent(manifest, entry);
+        if (existing != null) {
             throw new IllegalArgumentException(
                     "Manifest '%s' is assigned to both %s and %s"
-                            .formatted(manifest, other.type().getName(), reading.type().getName()));
+                            .formatted(manifest, existing.type().getName(), entry.type().getName()));
         }
     }
 
     @Override
-    public void part(int id, Class<?> type) {
-        if (id < FIRST_ID) {
+    public void nested(int id, Class<?> type) {
+        if (id < MIN_ID) {
             throw new IllegalArgumentException(
-                    "IDs start at %d, but %s has ID %d".formatted(FIRST_ID, type.getName(), id));
+                    "IDs start at %d, but %s has ID %d".formatted(MIN_ID, type.getName(), id));
         }
         requireRecordOrEnum(type);
-        if (classes.containsValue(type)) {
+        if (classesById.containsValue(type)) {
             throw new IllegalArgumentException(type.getName() + " is registered twice");
         }
-        var other = classes.putIfAbsent(id, type);
-        if (other != null) {
+        var existing = classesById.putIfAbsent(id, type);
+        if (existing != null) {
             throw new IllegalArgumentException(
                     "ID %d is assigned to both %s and %s"
-                            .formatted(id, other.getName(), type.getName()));
+                            .formatted(id, existing.getName(), type.getName()));
         }
     }
 
     @Override
-    public <R extends Record> void growing(int id, R usual, int first, int... later) {
-        part(id, usual.getClass());
-        understanding.grows(new GrowingRecords<>(usual, first, later));
+    public <R extends Record> void extensible(int id, R defaults, int initialCount, int... laterCounts) {
+        nested(id, defaults.getClass());
+        versionRequirements.addExtensible(new ExtensibleRecordSerializer<>(defaults, initialCount, laterCounts));
     }
 
     @Override
-    public void since(int version, Object... news) {
-        for (var one : news) {
-            if (!classes.containsValue(
-                    one instanceof Enum<?> constant ? constant.getDeclaringClass() : one)) {
+    public void since(int version, Object... additions) {
+        for (var addition : additions) {
+            if (!classesById.containsValue(
+                    addition instanceof Enum<?> constant ? constant.getDeclaringClass() : addition)) {
                 throw new IllegalArgumentException(
-                        one + " is passed to since() but is not registered");
+                        addition + " is passed to since() but is not registered");
             }
-            understanding.since(version, one);
+            versionRequirements.setIntroducedIn(version, addition);
         }
     }
 
@@ -119,15 +119,15 @@ final class TypeTable implements KryoTypes.Registry {
     @Override
     public <O, N> void upcast(
             String manifest,
-            Class<O> old,
-            Function<? super O, ? extends N> toPresent,
-            OldPart<?>... parts) {
-        requireRecordOrEnum(old);
-        addReading(
+            Class<O> legacyType,
+            Function<? super O, ? extends N> toCurrent,
+            LegacyFormat<?>... legacyFormats) {
+        requireRecordOrEnum(legacyType);
+        addEntry(
                 manifest,
-                new Reading(
-                        old, object -> toPresent.apply(old.cast(object)), true, List.of(parts)));
-        persisted.add(manifest);
+                new ManifestEntry(
+                        legacyType, object -> toCurrent.apply(legacyType.cast(object)), true, List.of(legacyFormats)));
+        persistedManifests.add(manifest);
     }
 
     /** Returns the types that are stored or sent on their own, not only inside others. */
@@ -136,59 +136,59 @@ final class TypeTable implements KryoTypes.Registry {
     }
 
     Map<Integer, Class<?>> classes() {
-        return classes;
+        return classesById;
     }
 
     @Override
     public void writtenAs(String manifest, Class<?> type) {
-        earlier.put(type, manifest);
+        legacyManifests.put(type, manifest);
     }
 
     @Override
     public <W> void sentAs(
             String manifest,
-            Class<W> form,
-            Function<Object, Optional<W>> write,
-            Function<W, ?> read) {
-        addReading(
-                manifest, new Reading(form, sent -> read.apply(form.cast(sent)), false, List.of()));
-        sentForms.put(manifest, write::apply);
+            Class<W> wireType,
+            Function<Object, Optional<W>> toWire,
+            Function<W, ?> fromWire) {
+        addEntry(
+                manifest, new ManifestEntry(wireType, wireValue -> fromWire.apply(wireType.cast(wireValue)), false, List.of()));
+        wireConverters.put(manifest, toWire::apply);
     }
 
-    Written written(Object object) {
-        for (var form : sentForms.entrySet()) {
-            var sent = form.getValue().apply(object);
-            if (sent.isPresent()) {
-                return new Written(Optional.of(form.getKey()), sent.get());
+    WireValue toWireValue(Object object) {
+        for (var converter : wireConverters.entrySet()) {
+            var wireValue = converter.getValue().apply(object);
+            if (wireValue.isPresent()) {
+                return new WireValue(Optional.of(converter.getKey()), wireValue.get());
             }
         }
-        return new Written(manifest(object), object);
+        return new WireValue(manifest(object), object);
     }
 
     /** The manifest of the oldest form that can say all of this object. */
     private Optional<String> manifest(Object object) {
-        var old = earlier.get(object.getClass());
-        return old != null && understanding.needed(object) == ClusterVersion.FIRST
-                ? Optional.of(old)
+        var legacyManifest = legacyManifests.get(object.getClass());
+        return legacyManifest != null && versionRequirements.requiredVersion(object) == ClusterVersion.FIRST
+                ? Optional.of(legacyManifest)
                 : Optional.ofNullable(manifests.get(object.getClass()));
     }
 
     /** The first cluster version in which all nodes understand this object. */
-    int needed(Object object) {
-        return understanding.needed(written(object).value());
+    int requiredVersion(Object object) {
+        return versionRequirements.requiredVersion(toWireValue(object).value());
     }
 
     /** How the class is written, if it is a record that may get more components. */
-    Optional<GrowingRecords<?>> growing(Class<?> type) {
-        return understanding.growing(type);
+    Optional<ExtensibleRecordSerializer<?>> extensibleSerializer(Class<?> type) {
+        return versionRequirements.extensibleSerializer(type);
     }
 
-    Optional<Reading> reading(String manifest) {
-        return Optional.ofNullable(readings.get(manifest));
+    Optional<ManifestEntry> findEntry(String manifest) {
+        return Optional.ofNullable(entries.get(manifest));
     }
 
     /** Manifests that storage may hold, old ones included. */
     List<String> persistedManifests() {
-        return List.copyOf(persisted);
+        return List.copyOf(persistedManifests);
     }
 }

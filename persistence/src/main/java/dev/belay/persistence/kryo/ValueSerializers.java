@@ -25,22 +25,22 @@ import java.util.UUID;
 final class ValueSerializers {
     private ValueSerializers() {}
 
-    private static int length(Input in) {
+    private static int readLength(Input in) {
         int length = in.readVarInt(true);
-        int left = in.limit() - in.position();
-        if (length < 0 || length > left) {
+        int remaining = in.limit() - in.position();
+        if (length < 0 || length > remaining) {
             throw new KryoException(
-                    "Expected " + length + " more bytes or items, but " + left + " bytes are left");
+                    "Expected " + length + " more bytes or items, but " + remaining + " bytes are left");
         }
         return length;
     }
 
-    private static byte[] bytes(Input in) {
-        return in.readBytes(length(in));
+    private static byte[] readBytes(Input in) {
+        return in.readBytes(readLength(in));
     }
 
-    static final class Text extends Serializer<String> {
-        Text() {
+    static final class StringSerializer extends Serializer<String> {
+        StringSerializer() {
             super(false, true);
         }
 
@@ -53,11 +53,11 @@ final class ValueSerializers {
 
         @Override
         public String read(Kryo kryo, Input in, Class<? extends String> type) {
-            return new String(bytes(in), StandardCharsets.UTF_8);
+            return new String(readBytes(in), StandardCharsets.UTF_8);
         }
     }
 
-    static final class Bytes extends Serializer<byte[]> {
+    static final class ByteArraySerializer extends Serializer<byte[]> {
         @Override
         public void write(Kryo kryo, Output out, byte[] bytes) {
             out.writeVarInt(bytes.length, true);
@@ -66,11 +66,11 @@ final class ValueSerializers {
 
         @Override
         public byte[] read(Kryo kryo, Input in, Class<? extends byte[]> type) {
-            return bytes(in);
+            return readBytes(in);
         }
     }
 
-    static final class Uuids extends Serializer<UUID> {
+    static final class UuidSerializer extends Serializer<UUID> {
         @Override
         public void write(Kryo kryo, Output out, UUID uuid) {
             out.writeLong(uuid.getMostSignificantBits());
@@ -84,11 +84,11 @@ final class ValueSerializers {
     }
 
     /** Writes constants by name: they may be added and moved, but not renamed. */
-    static final class Enums extends Serializer<Object> {
+    static final class EnumSerializer extends Serializer<Object> {
         private final Map<String, Object> constants = new HashMap<>();
         private final String enumName;
 
-        Enums(Class<?> type) {
+        EnumSerializer(Class<?> type) {
             super(false, true);
             enumName = type.getName();
             for (var constant : type.getEnumConstants()) {
@@ -118,13 +118,13 @@ final class ValueSerializers {
     }
 
     private static <C extends Collection<Object>> C readAll(Kryo kryo, Input in, C target) {
-        for (int left = length(in); left > 0; left--) {
+        for (int remaining = readLength(in); remaining > 0; remaining--) {
             target.add(kryo.readClassAndObject(in));
         }
         return target;
     }
 
-    static final class Lists extends Serializer<List<?>> {
+    static final class ListSerializer extends Serializer<List<?>> {
         @Override
         public void write(Kryo kryo, Output out, List<?> list) {
             writeAll(kryo, out, list);
@@ -136,7 +136,7 @@ final class ValueSerializers {
         }
     }
 
-    static final class Sets extends Serializer<Set<?>> {
+    static final class SetSerializer extends Serializer<Set<?>> {
         @Override
         public void write(Kryo kryo, Output out, Set<?> set) {
             writeAll(kryo, out, set);
@@ -148,7 +148,7 @@ final class ValueSerializers {
         }
     }
 
-    static final class Maps extends Serializer<Map<?, ?>> {
+    static final class MapSerializer extends Serializer<Map<?, ?>> {
         @Override
         public void write(Kryo kryo, Output out, Map<?, ?> map) {
             out.writeVarInt(map.size(), true);
@@ -161,7 +161,7 @@ final class ValueSerializers {
         @Override
         public Map<?, ?> read(Kryo kryo, Input in, Class<? extends Map<?, ?>> type) {
             var map = new LinkedHashMap<Object, Object>();
-            for (int left = length(in); left > 0; left--) {
+            for (int remaining = readLength(in); remaining > 0; remaining--) {
                 map.put(kryo.readClassAndObject(in), kryo.readClassAndObject(in));
             }
             return Collections.unmodifiableMap(map);

@@ -10,13 +10,13 @@ sealed interface Command {
      * Stores events of one entity, all or none.
      *
      * @param writer the life of the entity that writes, for diagnosis
-     * @param listed whether the events get a place in the global order. The writer says so, not the
+     * @param inHistory whether the events get a place in the global order. The writer says so, not the
      *     state machine: voters of different versions must agree.
      */
     record Append(
             String persistenceId,
             String writer,
-            boolean listed,
+            boolean inHistory,
             List<StoredEvent> events,
             List<JournalGuard> guards)
             implements Command {}
@@ -30,21 +30,21 @@ sealed interface Command {
 
     record DeleteSnapshots(String persistenceId, SnapshotRange range) implements Command {}
 
-    record Booted(String node, UUID run) implements Command {}
+    record RecordBoot(String node, UUID runId) implements Command {}
 
     /**
-     * @param all granted only if every voter booted anew, not just a majority of them
+     * @param requireAllVoters granted only if every voter booted anew, not just a majority of them
      */
-    record Found(String node, UUID run, boolean all) implements Command {}
+    record FoundCluster(String node, UUID runId, boolean requireAllVoters) implements Command {}
 
-    record Joined(String node, UUID run) implements Command {}
+    record RecordJoin(String node, UUID runId) implements Command {}
 
     /** A voter says that from now on what it acknowledges counts. */
-    record TakesPart(String voter) implements Command {}
+    record RegisterVoter(String voter) implements Command {}
 
     /** A voter that lost its data may begin anew: what it acknowledged is counted no longer. */
-    record Readmits(String voter) implements Command {}
+    record ReadmitVoter(String voter) implements Command {}
 
     /** All nodes understand this cluster version by now. Nobody goes back from there. */
-    record RaiseVersion(int to) implements Command {}
+    record UpgradeVersion(int version) implements Command {}
 }

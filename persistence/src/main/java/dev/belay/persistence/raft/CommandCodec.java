@@ -3,7 +3,7 @@ package dev.belay.persistence.raft;
 import dev.belay.model.Incarnation;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.JournalGuard.Admits;
-import dev.belay.model.JournalGuard.Doubts;
+import dev.belay.model.JournalGuard.Suspects;
 import dev.belay.model.JournalGuard.Fences;
 import dev.belay.model.JournalGuard.Grants;
 import dev.belay.model.JournalGuard.Trusts;
@@ -23,18 +23,18 @@ final class CommandCodec {
     private static final int DELETE_TO = 2;
     private static final int SAVE_SNAPSHOT = 3;
     private static final int DELETE_SNAPSHOTS = 4;
-    private static final int BOOTED = 5;
-    private static final int FOUND = 6;
-    private static final int JOINED = 7;
-    private static final int TAKES_PART = 8;
-    private static final int READMITS = 9;
-    private static final int RAISE = 10;
+    private static final int RECORD_BOOT = 5;
+    private static final int FOUND_CLUSTER = 6;
+    private static final int RECORD_JOIN = 7;
+    private static final int REGISTER_VOTER = 8;
+    private static final int READMIT_VOTER = 9;
+    private static final int UPGRADE_VERSION = 10;
 
-    private static final int GRANTS = 1;
-    private static final int ADMITS = 2;
-    private static final int FENCES = 3;
-    private static final int DOUBTS = 4;
-    private static final int TRUSTS = 5;
+    private static final int GUARD_GRANTS = 1;
+    private static final int GUARD_ADMITS = 2;
+    private static final int GUARD_FENCES = 3;
+    private static final int GUARD_SUSPECTS = 4;
+    private static final int GUARD_TRUSTS = 5;
 
     /** A command and the id that its retries share. */
     record Request(UUID id, Command command) {}
@@ -51,19 +51,19 @@ final class CommandCodec {
                     out.u8(SAVE_SNAPSHOT).text(id).i64(sequenceNr).i64(timestamp).bytes(bytes);
             case Command.DeleteSnapshots(var id, var range) ->
                     write(out.u8(DELETE_SNAPSHOTS).text(id), range);
-            case Command.Booted(var node, var run) -> out.u8(BOOTED).text(node).uuid(run);
-            case Command.Found(var node, var run, var all) ->
-                    out.u8(FOUND).text(node).uuid(run).bool(all);
-            case Command.Joined(var node, var run) -> out.u8(JOINED).text(node).uuid(run);
-            case Command.TakesPart(var voter) -> out.u8(TAKES_PART).text(voter);
-            case Command.Readmits(var voter) -> out.u8(READMITS).text(voter);
-            case Command.RaiseVersion(var to) -> out.u8(RAISE).i32(to);
+            case Command.RecordBoot(var node, var runId) -> out.u8(RECORD_BOOT).text(node).uuid(runId);
+            case Command.FoundCluster(var node, var runId, var requireAllVoters) ->
+                    out.u8(FOUND_CLUSTER).text(node).uuid(runId).bool(requireAllVoters);
+            case Command.RecordJoin(var node, var runId) -> out.u8(RECORD_JOIN).text(node).uuid(runId);
+            case Command.RegisterVoter(var voter) -> out.u8(REGISTER_VOTER).text(voter);
+            case Command.ReadmitVoter(var voter) -> out.u8(READMIT_VOTER).text(voter);
+            case Command.UpgradeVersion(var version) -> out.u8(UPGRADE_VERSION).i32(version);
         }
         return out.toBytes();
     }
 
     private static void write(WireWriter out, Command.Append append) {
-        out.text(append.persistenceId()).text(append.writer()).bool(append.listed());
+        out.text(append.persistenceId()).text(append.writer()).bool(append.inHistory());
         out.i32(append.events().size());
         append.events().forEach(event -> out.i64(event.sequenceNr()).bytes(event.bytes()));
         out.i32(append.guards().size());
@@ -73,15 +73,15 @@ final class CommandCodec {
     private static void write(WireWriter out, JournalGuard guard) {
         switch (guard) {
             case Grants(var server, var incarnation) ->
-                    out.u8(GRANTS).text(server.value()).i64(incarnation.value());
+                    out.u8(GUARD_GRANTS).text(server.value()).i64(incarnation.value());
             case Admits(var server, var incarnation) ->
-                    out.u8(ADMITS).text(server.value()).i64(incarnation.value());
+                    out.u8(GUARD_ADMITS).text(server.value()).i64(incarnation.value());
             case Fences(var server, var incarnation) ->
-                    out.u8(FENCES).text(server.value()).i64(incarnation.value());
-            case Doubts(var server, var incarnation) ->
-                    out.u8(DOUBTS).text(server.value()).i64(incarnation.value());
+                    out.u8(GUARD_FENCES).text(server.value()).i64(incarnation.value());
+            case Suspects(var server, var incarnation) ->
+                    out.u8(GUARD_SUSPECTS).text(server.value()).i64(incarnation.value());
             case Trusts(var server, var incarnation) ->
-                    out.u8(TRUSTS).text(server.value()).i64(incarnation.value());
+                    out.u8(GUARD_TRUSTS).text(server.value()).i64(incarnation.value());
         }
     }
 
@@ -96,12 +96,12 @@ final class CommandCodec {
         if (version != VERSION) {
             throw new MalformedException("Expected version " + VERSION + ", but got " + version);
         }
-        var request = new Request(in.uuid(), command(in));
-        in.end();
+        var request = new Request(in.uuid(), readCommand(in));
+        in.expectEnd();
         return request;
     }
 
-    private static Command command(WireReader in) {
+    private static Command readCommand(WireReader in) {
         int code = in.u8();
         return switch (code) {
             case APPEND ->
@@ -110,40 +110,40 @@ final class CommandCodec {
                             in.text(),
                             in.bool(),
                             in.list(12, () -> new StoredEvent(in.i64(), in.bytes())),
-                            in.list(13, () -> guard(in)));
+                            in.list(13, () -> readGuard(in)));
             case DELETE_TO -> new Command.DeleteTo(in.text(), in.i64());
             case SAVE_SNAPSHOT ->
                     new Command.SaveSnapshot(in.text(), in.i64(), in.i64(), in.bytes());
-            case DELETE_SNAPSHOTS -> new Command.DeleteSnapshots(in.text(), range(in));
-            case BOOTED -> new Command.Booted(in.text(), in.uuid());
-            case FOUND -> new Command.Found(in.text(), in.uuid(), in.bool());
-            case JOINED -> new Command.Joined(in.text(), in.uuid());
-            case TAKES_PART -> new Command.TakesPart(in.text());
-            case READMITS -> new Command.Readmits(in.text());
-            case RAISE -> new Command.RaiseVersion(in.i32());
+            case DELETE_SNAPSHOTS -> new Command.DeleteSnapshots(in.text(), readRange(in));
+            case RECORD_BOOT -> new Command.RecordBoot(in.text(), in.uuid());
+            case FOUND_CLUSTER -> new Command.FoundCluster(in.text(), in.uuid(), in.bool());
+            case RECORD_JOIN -> new Command.RecordJoin(in.text(), in.uuid());
+            case REGISTER_VOTER -> new Command.RegisterVoter(in.text());
+            case READMIT_VOTER -> new Command.ReadmitVoter(in.text());
+            case UPGRADE_VERSION -> new Command.UpgradeVersion(in.i32());
             default -> throw new MalformedException("Unknown command " + code);
         };
     }
 
-    static SnapshotRange range(WireReader in) {
+    static SnapshotRange readRange(WireReader in) {
         return new SnapshotRange(in.i64(), in.i64(), in.i64(), in.i64());
     }
 
-    private static JournalGuard guard(WireReader in) {
+    private static JournalGuard readGuard(WireReader in) {
         int code = in.u8();
-        var server = server(in.text());
+        var server = parseServerName(in.text());
         var incarnation = new Incarnation(in.i64());
         return switch (code) {
-            case GRANTS -> new Grants(server, incarnation);
-            case ADMITS -> new Admits(server, incarnation);
-            case FENCES -> new Fences(server, incarnation);
-            case DOUBTS -> new Doubts(server, incarnation);
-            case TRUSTS -> new Trusts(server, incarnation);
+            case GUARD_GRANTS -> new Grants(server, incarnation);
+            case GUARD_ADMITS -> new Admits(server, incarnation);
+            case GUARD_FENCES -> new Fences(server, incarnation);
+            case GUARD_SUSPECTS -> new Suspects(server, incarnation);
+            case GUARD_TRUSTS -> new Trusts(server, incarnation);
             default -> throw new MalformedException("Unknown guard " + code);
         };
     }
 
-    private static ServerName server(String name) {
+    private static ServerName parseServerName(String name) {
         try {
             return new ServerName(name);
         } catch (IllegalArgumentException e) {

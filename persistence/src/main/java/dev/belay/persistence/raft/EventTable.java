@@ -7,9 +7,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Events by entity and in the global order. */
 final class EventTable {
-    private static final String NEWEST_OFFSET = "newest-offset";
+    private static final String NEWEST_OFFSET_KEY = "newest-offset";
 
-    private static final int LONGEST_ID = 1000;
+    private static final int MAX_ID_LENGTH = 1000;
 
     private final JournalStore store;
 
@@ -17,7 +17,7 @@ final class EventTable {
         this.store = store;
     }
 
-    private record Entity(long highest, long deletedTo) {
+    private record Entity(long highestSequenceNr, long deletedTo) {
         static Entity of(byte @Nullable [] bytes) {
             if (bytes == null) {
                 return new Entity(0, 0);
@@ -27,7 +27,7 @@ final class EventTable {
         }
 
         byte[] toBytes() {
-            return new WireWriter().i64(highest).i64(deletedTo).toBytes();
+            return new WireWriter().i64(highestSequenceNr).i64(deletedTo).toBytes();
         }
     }
 
@@ -35,36 +35,36 @@ final class EventTable {
         return Entity.of(store.map(Table.ENTITIES).get(persistenceId));
     }
 
-    long highest(String persistenceId) {
-        return entity(persistenceId).highest();
+    long highestSequenceNr(String persistenceId) {
+        return entity(persistenceId).highestSequenceNr();
     }
 
     long newestOffset() {
-        return store.number(NEWEST_OFFSET);
+        return store.counter(NEWEST_OFFSET_KEY);
     }
 
     /** Why the events can not be stored, or empty. */
-    Optional<Reply> check(Command.Append append) {
+    Optional<JournalReply> validate(Command.Append append) {
         var id = append.persistenceId();
-        if (append.events().isEmpty() || id.indexOf('\0') >= 0 || id.length() > LONGEST_ID) {
+        if (append.events().isEmpty() || id.indexOf('\0') >= 0 || id.length() > MAX_ID_LENGTH) {
             return Optional.of(
-                    new Reply.Malformed(
+                    new JournalReply.Malformed(
                             "Expected events, and an id without NUL of up to "
-                                    + LONGEST_ID
+                                    + MAX_ID_LENGTH
                                     + " characters"));
         }
-        long last = 0;
+        long previousSequenceNr = 0;
         for (var event : append.events()) {
-            if (event.sequenceNr() <= last) {
-                return Optional.of(new Reply.Malformed("Expected rising sequence numbers from 1"));
+            if (event.sequenceNr() <= previousSequenceNr) {
+                return Optional.of(new JournalReply.Malformed("Expected rising sequence numbers from 1"));
             }
-            last = event.sequenceNr();
+            previousSequenceNr = event.sequenceNr();
         }
         // Not "== highest + 1": Pekko skips the number of a rejected event. A second writer starts
         // from what it once replayed, so it always comes too low.
-        long highest = highest(append.persistenceId());
-        return append.events().getFirst().sequenceNr() <= highest
-                ? Optional.of(new Reply.Conflict(highest))
+        long highestSequenceNr = highestSequenceNr(append.persistenceId());
+        return append.events().getFirst().sequenceNr() <= highestSequenceNr
+                ? Optional.of(new JournalReply.Conflict(highestSequenceNr))
                 : Optional.empty();
     }
 
@@ -74,7 +74,7 @@ final class EventTable {
         long offset = newestOffset();
         for (var event : append.events()) {
             var key = Table.key(append.persistenceId(), event.sequenceNr());
-            if (append.listed()) {
+            if (append.inHistory()) {
                 offset++;
                 order.put(
                         Table.key(offset),
@@ -86,11 +86,11 @@ final class EventTable {
             events.put(
                     key,
                     new WireWriter()
-                            .i64(append.listed() ? offset : 0)
-                            .rest(event.bytes())
+                            .i64(append.inHistory() ? offset : 0)
+                            .remainingBytes(event.bytes())
                             .toBytes());
         }
-        store.setNumber(NEWEST_OFFSET, offset);
+        store.setCounter(NEWEST_OFFSET_KEY, offset);
         var deletedTo = entity(append.persistenceId()).deletedTo();
         var entity = new Entity(append.events().getLast().sequenceNr(), deletedTo);
         store.map(Table.ENTITIES).put(append.persistenceId(), entity.toBytes());
@@ -98,67 +98,67 @@ final class EventTable {
 
     void deleteTo(String persistenceId, long sequenceNr) {
         var entity = entity(persistenceId);
-        long to = Math.min(sequenceNr, entity.highest());
+        long to = Math.min(sequenceNr, entity.highestSequenceNr());
         if (to <= entity.deletedTo()) {
             return;
         }
         var events = store.map(Table.EVENTS);
-        var end = Table.key(persistenceId, to);
+        var lastKey = Table.key(persistenceId, to);
         var key = events.ceilingKey(Table.key(persistenceId, 0));
-        while (key != null && key.compareTo(end) <= 0) {
-            var removed = events.remove(key);
-            long offset = removed == null ? 0 : new WireReader(removed).i64();
+        while (key != null && key.compareTo(lastKey) <= 0) {
+            var removedRow = events.remove(key);
+            long offset = removedRow == null ? 0 : new WireReader(removedRow).i64();
             if (offset > 0) {
                 store.map(Table.ORDER).remove(Table.key(offset));
             }
             key = events.higherKey(key);
         }
-        store.map(Table.ENTITIES).put(persistenceId, new Entity(entity.highest(), to).toBytes());
+        store.map(Table.ENTITIES).put(persistenceId, new Entity(entity.highestSequenceNr(), to).toBytes());
     }
 
     List<StoredEvent> read(Query.Events query) {
-        var found = new ArrayList<StoredEvent>();
-        if (query.from() > query.to() || query.to() < 0 || query.max() <= 0) {
-            return found;
+        var results = new ArrayList<StoredEvent>();
+        if (query.from() > query.to() || query.to() < 0 || query.maxEvents() <= 0) {
+            return results;
         }
         var events = store.map(Table.EVENTS);
-        var end = Table.key(query.persistenceId(), query.to());
+        var lastKey = Table.key(query.persistenceId(), query.to());
         var cursor = events.cursor(Table.key(query.persistenceId(), Math.max(0, query.from())));
-        int size = 0;
-        while (found.size() < query.max() && size < query.maxBytes() && cursor.hasNext()) {
+        int totalBytes = 0;
+        while (results.size() < query.maxEvents() && totalBytes < query.maxBytes() && cursor.hasNext()) {
             var key = cursor.next();
-            if (key.compareTo(end) > 0) {
+            if (key.compareTo(lastKey) > 0) {
                 break;
             }
-            var event = event(key, cursor.getValue());
-            found.add(event);
-            size += event.bytes().length;
+            var event = decodeEvent(key, cursor.getValue());
+            results.add(event);
+            totalBytes += event.bytes().length;
         }
-        return found;
+        return results;
     }
 
-    private static StoredEvent event(String key, byte[] row) {
+    private static StoredEvent decodeEvent(String key, byte[] row) {
         var in = new WireReader(row);
         in.i64();
-        return new StoredEvent(Table.sequenceNr(key), in.rest());
+        return new StoredEvent(Table.sequenceNr(key), in.remainingBytes());
     }
 
     List<HistoryEntry> history(Query.History query) {
-        var found = new ArrayList<HistoryEntry>();
+        var results = new ArrayList<HistoryEntry>();
         var cursor = store.map(Table.ORDER).cursor(Table.key(Math.max(0, query.from())));
-        int size = 0;
-        while (found.size() < query.max() && size < query.maxBytes() && cursor.hasNext()) {
-            long offset = Table.number(cursor.next());
+        int totalBytes = 0;
+        while (results.size() < query.maxEvents() && totalBytes < query.maxBytes() && cursor.hasNext()) {
+            long offset = Table.parseKey(cursor.next());
             var in = new WireReader(cursor.getValue());
             var persistenceId = in.text();
             var key = Table.key(persistenceId, in.i64());
             var row = store.map(Table.EVENTS).get(key);
             if (row != null) {
-                var event = event(key, row);
-                found.add(new HistoryEntry(offset, persistenceId, event));
-                size += event.bytes().length;
+                var event = decodeEvent(key, row);
+                results.add(new HistoryEntry(offset, persistenceId, event));
+                totalBytes += event.bytes().length;
             }
         }
-        return found;
+        return results;
     }
 }

@@ -17,8 +17,8 @@ import java.util.function.Supplier;
  * another founder would be let through before they joined the first.
  */
 final class FormationTable {
-    private static final String GENERATION = "generation";
-    private static final int REMEMBERED_RUNS = 8;
+    private static final String GENERATION_KEY = "generation";
+    private static final int MAX_EARLIER_RUNS = 8;
 
     private enum Phase {
         BOOTED,
@@ -30,7 +30,7 @@ final class FormationTable {
      * A node's newest process. Its {@code generation} is that of its boot, or the one that it
      * founded or joined.
      */
-    private record Process(UUID run, Phase phase, long generation, List<UUID> earlier) {}
+    private record NodeProcess(UUID runId, Phase phase, long generation, List<UUID> earlierRunIds) {}
 
     private final JournalStore store;
     private final Supplier<Collection<String>> voters;
@@ -44,89 +44,89 @@ final class FormationTable {
     }
 
     long generation() {
-        return store.number(GENERATION);
+        return store.counter(GENERATION_KEY);
     }
 
-    void booted(String node, UUID run) {
-        var known = process(node);
+    void recordBoot(String node, UUID runId) {
+        var latestProcess = findProcess(node);
         // A late repeat of an earlier process says nothing about the newest one.
-        if (known.isPresent()
-                && (known.get().run().equals(run) || known.get().earlier().contains(run))) {
+        if (latestProcess.isPresent()
+                && (latestProcess.get().runId().equals(runId) || latestProcess.get().earlierRunIds().contains(runId))) {
             return;
         }
-        var earlier = known.map(FormationTable::withItself).orElse(List.of());
-        put(node, new Process(run, Phase.BOOTED, generation(), earlier));
+        var earlierRunIds = latestProcess.map(FormationTable::recentRunIds).orElse(List.of());
+        put(node, new NodeProcess(runId, Phase.BOOTED, generation(), earlierRunIds));
     }
 
-    private static List<UUID> withItself(Process process) {
+    private static List<UUID> recentRunIds(NodeProcess process) {
         var runs = new ArrayList<UUID>();
-        runs.add(process.run());
-        runs.addAll(process.earlier());
-        return runs.subList(0, Math.min(REMEMBERED_RUNS, runs.size()));
+        runs.add(process.runId());
+        runs.addAll(process.earlierRunIds());
+        return runs.subList(0, Math.min(MAX_EARLIER_RUNS, runs.size()));
     }
 
-    Reply found(String node, UUID run, boolean all) {
-        var known = process(node);
-        if (known.isEmpty() || !known.get().run().equals(run)) {
-            return new Reply.FoundRefused("this process is not the newest of " + node);
+    JournalReply requestFounding(String node, UUID runId, boolean requireAllVoters) {
+        var latestProcess = findProcess(node);
+        if (latestProcess.isEmpty() || !latestProcess.get().runId().equals(runId)) {
+            return new JournalReply.FoundingRefused("this process is not the newest of " + node);
         }
-        var process = known.get();
+        var process = latestProcess.get();
         return switch (process.phase()) {
-            case JOINED -> new Reply.FoundRefused(node + " joined already");
+            case JOINED -> new JournalReply.FoundingRefused(node + " joined already");
             // The same founder asks again because the answer got lost.
             case FOUNDED ->
                     process.generation() == generation()
-                            ? new Reply.FoundGranted(generation())
-                            : new Reply.FoundRefused("a newer cluster was founded since");
-            case BOOTED -> foundBooted(node, process, all);
+                            ? new JournalReply.FoundingGranted(generation())
+                            : new JournalReply.FoundingRefused("a newer cluster was founded since");
+            case BOOTED -> grantIfEnoughBooted(node, process, requireAllVoters);
         };
     }
 
-    private Reply foundBooted(String node, Process process, boolean all) {
-        var now = voters.get();
-        long fresh = now.stream().filter(this::isFresh).count();
-        int needed = all ? now.size() : now.size() / 2 + 1;
-        if (fresh < needed) {
-            return new Reply.FoundRefused(
+    private JournalReply grantIfEnoughBooted(String node, NodeProcess process, boolean requireAllVoters) {
+        var currentVoters = voters.get();
+        long bootedCount = currentVoters.stream().filter(this::hasBootedSinceFounding).count();
+        int requiredCount = requireAllVoters ? currentVoters.size() : currentVoters.size() / 2 + 1;
+        if (bootedCount < requiredCount) {
+            return new JournalReply.FoundingRefused(
                     "%d of %d voters booted since cluster generation %d was founded, %d are needed"
-                            .formatted(fresh, now.size(), generation(), needed));
+                            .formatted(bootedCount, currentVoters.size(), generation(), requiredCount));
         }
-        long next = generation() + 1;
-        store.setNumber(GENERATION, next);
-        put(node, new Process(process.run(), Phase.FOUNDED, next, process.earlier()));
-        return new Reply.FoundGranted(next);
+        long nextGeneration = generation() + 1;
+        store.setCounter(GENERATION_KEY, nextGeneration);
+        put(node, new NodeProcess(process.runId(), Phase.FOUNDED, nextGeneration, process.earlierRunIds()));
+        return new JournalReply.FoundingGranted(nextGeneration);
     }
 
-    private boolean isFresh(String voter) {
-        return process(voter)
-                .filter(p -> p.phase() == Phase.BOOTED && p.generation() == generation())
+    private boolean hasBootedSinceFounding(String voter) {
+        return findProcess(voter)
+                .filter(process -> process.phase() == Phase.BOOTED && process.generation() == generation())
                 .isPresent();
     }
 
-    void joined(String node, UUID run) {
-        process(node)
-                .filter(process -> process.run().equals(run))
+    void recordJoin(String node, UUID runId) {
+        findProcess(node)
+                .filter(process -> process.runId().equals(runId))
                 .ifPresent(process ->
-                        put(node, new Process(run, Phase.JOINED, generation(), process.earlier())));
+                        put(node, new NodeProcess(runId, Phase.JOINED, generation(), process.earlierRunIds())));
     }
 
-    private Optional<Process> process(String node) {
+    private Optional<NodeProcess> findProcess(String node) {
         var row = store.map(Table.FORMATION).get(node);
         if (row == null) {
             return Optional.empty();
         }
         var in = new WireReader(row);
-        return Optional.of(new Process(in.uuid(), phase(in.u8()), in.i64(), in.list(16, in::uuid)));
+        return Optional.of(new NodeProcess(in.uuid(), decodePhase(in.u8()), in.i64(), in.list(16, in::uuid)));
     }
 
-    private void put(String node, Process process) {
-        var out = new WireWriter().uuid(process.run()).u8(code(process.phase()));
-        out.i64(process.generation()).i32(process.earlier().size());
-        process.earlier().forEach(out::uuid);
+    private void put(String node, NodeProcess process) {
+        var out = new WireWriter().uuid(process.runId()).u8(encodePhase(process.phase()));
+        out.i64(process.generation()).i32(process.earlierRunIds().size());
+        process.earlierRunIds().forEach(out::uuid);
         store.map(Table.FORMATION).put(node, out.toBytes());
     }
 
-    private static int code(Phase phase) {
+    private static int encodePhase(Phase phase) {
         return switch (phase) {
             case BOOTED -> 1;
             case FOUNDED -> 2;
@@ -134,7 +134,7 @@ final class FormationTable {
         };
     }
 
-    private static Phase phase(int code) {
+    private static Phase decodePhase(int code) {
         return switch (code) {
             case 1 -> Phase.BOOTED;
             case 2 -> Phase.FOUNDED;

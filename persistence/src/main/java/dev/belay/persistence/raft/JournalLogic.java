@@ -12,28 +12,28 @@ final class JournalLogic {
     private final SnapshotTable snapshots;
     private final ServerTable servers;
     private final FormationTable formation;
-    private final VoterRegister register;
+    private final VoterTable voterTable;
     private final RequestTable requests;
-    private final VersionTable version;
+    private final VersionTable versionTable;
 
     /**
-     * @param voters the names of those in the settings, unless others were elected
+     * @param configuredVoters the names of those in the settings, unless others were elected
      */
-    JournalLogic(JournalStore store, Collection<String> voters) {
+    JournalLogic(JournalStore store, Collection<String> configuredVoters) {
         events = new EventTable(store);
         snapshots = new SnapshotTable(store);
         servers = new ServerTable(store);
-        register = new VoterRegister(store);
+        voterTable = new VoterTable(store);
         formation =
                 new FormationTable(
                         store,
                         () ->
-                                register.elected()
+                                voterTable.voters()
                                         .<Collection<String>>map(
-                                                ids -> ids.stream().map(VoterIds::node).toList())
-                                        .orElse(voters));
+                                                ids -> ids.stream().map(VoterIds::nodeName).toList())
+                                        .orElse(configuredVoters));
         requests = new RequestTable(store);
-        version = new VersionTable(store);
+        versionTable = new VersionTable(store);
     }
 
     /**
@@ -49,90 +49,90 @@ final class JournalLogic {
         } catch (MalformedException e) {
             throw new UnknownCommandException(String.valueOf(e.getMessage()));
         }
-        var earlier = requests.answer(request.id());
-        if (earlier.isPresent()) {
-            return earlier.get();
+        var cachedReply = requests.findReply(request.id());
+        if (cachedReply.isPresent()) {
+            return cachedReply.get();
         }
-        var answer = ReplyCodec.encode(apply(request.command()));
-        requests.remember(index, request.id(), answer);
-        return answer;
+        var reply = ReplyCodec.encode(apply(request.command()));
+        requests.put(index, request.id(), reply);
+        return reply;
     }
 
-    private Reply apply(Command command) {
+    private JournalReply apply(Command command) {
         return switch (command) {
             case Command.Append append -> append(append);
             case Command.DeleteTo(var id, var sequenceNr) -> {
                 events.deleteTo(id, sequenceNr);
-                yield new Reply.Done();
+                yield new JournalReply.Done();
             }
             case Command.SaveSnapshot save -> snapshots.save(save);
             case Command.DeleteSnapshots delete -> {
                 snapshots.delete(delete);
-                yield new Reply.Done();
+                yield new JournalReply.Done();
             }
-            case Command.Booted(var node, var run) -> {
-                formation.booted(node, run);
-                yield new Reply.Done();
+            case Command.RecordBoot(var node, var runId) -> {
+                formation.recordBoot(node, runId);
+                yield new JournalReply.Done();
             }
-            case Command.Found(var node, var run, var all) -> formation.found(node, run, all);
-            case Command.Joined(var node, var run) -> {
-                formation.joined(node, run);
-                yield new Reply.Done();
+            case Command.FoundCluster(var node, var runId, var requireAllVoters) -> formation.requestFounding(node, runId, requireAllVoters);
+            case Command.RecordJoin(var node, var runId) -> {
+                formation.recordJoin(node, runId);
+                yield new JournalReply.Done();
             }
-            case Command.TakesPart(var voter) -> {
-                register.takesPart(voter);
-                yield new Reply.Done();
+            case Command.RegisterVoter(var voter) -> {
+                voterTable.register(voter);
+                yield new JournalReply.Done();
             }
-            case Command.Readmits(var voter) -> {
-                register.readmits(voter);
-                yield new Reply.Done();
+            case Command.ReadmitVoter(var voter) -> {
+                voterTable.readmit(voter);
+                yield new JournalReply.Done();
             }
-            case Command.RaiseVersion(var to) -> version.raise(to);
+            case Command.UpgradeVersion(var version) -> versionTable.upgrade(version);
         };
     }
 
-    private Reply append(Command.Append append) {
-        var refusal = events.check(append);
+    private JournalReply append(Command.Append append) {
+        var refusal = events.validate(append);
         if (refusal.isPresent()) {
             return refusal.get();
         }
         return switch (servers.check(append.guards())) {
-            case ServerTable.Outcome.Refuse(var why) -> new Reply.GuardRefused(why);
-            case ServerTable.Outcome.Hold hold -> {
-                servers.put(hold);
+            case ServerTable.Outcome.Refused(var reason) -> new JournalReply.GuardRefused(reason);
+            case ServerTable.Outcome.Accepted accepted -> {
+                servers.put(accepted);
                 events.append(append);
-                yield new Reply.Done();
+                yield new JournalReply.Done();
             }
         };
     }
 
     /** Applies an entry of Raft's own: who votes from now on, where that changes. */
-    void elect(Collection<String> ids) {
-        register.elect(ids);
+    void setVoters(Collection<String> ids) {
+        voterTable.setVoters(ids);
     }
 
     byte[] query(byte[] bytes) {
-        Reply answer;
+        JournalReply reply;
         try {
-            answer = query(QueryCodec.decode(bytes));
+            reply = query(QueryCodec.decode(bytes));
         } catch (MalformedException e) {
-            answer = new Reply.Malformed(String.valueOf(e.getMessage()));
+            reply = new JournalReply.Malformed(String.valueOf(e.getMessage()));
         }
-        return ReplyCodec.encode(answer);
+        return ReplyCodec.encode(reply);
     }
 
-    Reply query(Query query) {
+    JournalReply query(Query query) {
         return switch (query) {
-            case Query.Events read -> new Reply.Events(events.read(read));
-            case Query.Highest(var id) -> new Reply.Highest(events.highest(id));
+            case Query.Events read -> new JournalReply.Events(events.read(read));
+            case Query.HighestSequenceNr(var id) -> new JournalReply.HighestSequenceNr(events.highestSequenceNr(id));
             case Query.LoadSnapshot load -> snapshots.load(load);
-            case Query.Renew(var server, var incarnation) ->
-                    new Reply.Lease(servers.renew(server, incarnation));
-            case Query.History history -> new Reply.History(events.history(history));
-            case Query.Standing(var voter) -> new Reply.Standing(register.standing(voter));
+            case Query.RenewLease(var server, var incarnation) ->
+                    new JournalReply.Lease(servers.renew(server, incarnation));
+            case Query.History history -> new JournalReply.History(events.history(history));
+            case Query.VoterRegistration(var voter) -> new JournalReply.VoterRegistration(voterTable.registration(voter));
             case Query.Status() ->
-                    new Reply.Status(
-                            events.newestOffset(), formation.generation(), version.version());
+                    new JournalReply.Status(
+                            events.newestOffset(), formation.generation(), versionTable.version());
         };
     }
 
@@ -141,7 +141,7 @@ final class JournalLogic {
     }
 
     int version() {
-        return version.version();
+        return versionTable.version();
     }
 
     long generation() {

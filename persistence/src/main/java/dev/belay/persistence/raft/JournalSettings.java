@@ -11,8 +11,8 @@ import java.util.Map;
  * @param node this node's name, or its Raft id where voters come and go; it is a voter if {@code
  *     voters} has it
  * @param voters name → {@code host:port} of every voter's Raft port, the same on all nodes
- * @param beginning how this node comes to its vote
- * @param folder where a voter keeps log, store and snapshots
+ * @param bootstrapMode how this node comes to its vote
+ * @param directory where a voter keeps log, store and snapshots
  * @param electionTimeoutMin a follower that hears nothing for a random time from here …
  * @param electionTimeoutMax … to here stands for election
  * @param attemptTimeout how long one voter is waited for before the next is asked
@@ -23,8 +23,8 @@ import java.util.Map;
 public record JournalSettings(
         String node,
         Map<String, String> voters,
-        Beginning beginning,
-        Path folder,
+        BootstrapMode bootstrapMode,
+        Path directory,
         Duration electionTimeoutMin,
         Duration electionTimeoutMax,
         Duration attemptTimeout,
@@ -32,13 +32,13 @@ public record JournalSettings(
         long snapshotThreshold) {
 
     /** How a voter without a log comes to one. */
-    public enum Beginning {
+    public enum BootstrapMode {
         /** The settings name the same voters on all nodes, for ever. */
-        CONFIGURED,
+        STATIC,
         /** This node founds the journal, alone. Others may get votes later. */
-        FOUNDS,
+        CREATE,
         /** Voters come and go: the leader counts this one when it is there, see VoterStep. */
-        JOINS
+        JOIN
     }
 
     public JournalSettings {
@@ -58,12 +58,12 @@ public record JournalSettings(
     }
 
     /** Settings with the default times. */
-    public static JournalSettings of(String node, Map<String, String> voters, Path folder) {
+    public static JournalSettings of(String node, Map<String, String> voters, Path directory) {
         return new JournalSettings(
                 node,
                 voters,
-                Beginning.CONFIGURED,
-                folder,
+                BootstrapMode.STATIC,
+                directory,
                 Duration.ofMillis(200),
                 Duration.ofMillis(400),
                 Duration.ofSeconds(1),
@@ -93,13 +93,13 @@ public record JournalSettings(
     }
 
     /** The same for a journal whose voters come and go. */
-    public JournalSettings with(Beginning other) {
-        return JournalSettingsBuilder.builder(this).beginning(other).build();
+    public JournalSettings withBootstrapMode(BootstrapMode mode) {
+        return JournalSettingsBuilder.builder(this).bootstrapMode(mode).build();
     }
 
     /** Whether voters may be others than the settings name. */
-    boolean isChanging() {
-        return beginning != Beginning.CONFIGURED;
+    boolean hasDynamicVoters() {
+        return bootstrapMode != BootstrapMode.STATIC;
     }
 
     public boolean isVoter() {

@@ -55,19 +55,19 @@ final class JournalStateMachine extends BaseStateMachine {
         void onLeader(RaftPeerId leader);
 
         /** The leader does not count this voter, and Ratis closed the group for that. */
-        void onUncounted();
+        void onRemovedFromVoters();
 
-        void onFatal(String why, Throwable cause);
+        void onFatal(String reason, Throwable cause);
     }
 
-    private final VoterFolder voterFolder;
-    private final VoterVoice voice;
-    private final StoreFolder folder;
-    private final Collection<String> voters;
-    private final boolean isChanging;
+    private final VoterDirectory voterDirectory;
+    private final VotingPermit votingPermit;
+    private final StoreDirectory storeDirectory;
+    private final Collection<String> configuredVoters;
+    private final boolean hasDynamicVoters;
     private final Listener listener;
-    private final SnapshotFiles snapshots = new SnapshotFiles();
-    private final SnapshotExport export = new SnapshotExport(snapshots, this::onDamage);
+    private final CachingSnapshotStorage snapshots = new CachingSnapshotStorage();
+    private final SnapshotExport snapshotExport = new SnapshotExport(snapshots, this::onCorruption);
 
     /** The store and what belongs to it are changed under the write lock. */
     private final ReadWriteLock lock = new ReentrantReadWriteLock();
@@ -81,7 +81,7 @@ final class JournalStateMachine extends BaseStateMachine {
 
     private int uncommittedBytes;
 
-    private volatile @Nullable VoterDesk desk;
+    private volatile @Nullable VoterRequestHandler requestHandler;
     private volatile @Nullable RaftStorage storage;
     private volatile long newestOffset;
     private volatile long generation;
@@ -91,15 +91,15 @@ final class JournalStateMachine extends BaseStateMachine {
      * @param settings its voters are those of Raft, unless they come and go
      */
     JournalStateMachine(
-            VoterFolder voterFolder,
-            VoterVoice voice,
+            VoterDirectory voterDirectory,
+            VotingPermit votingPermit,
             JournalSettings settings,
             Listener listener) {
-        this.voterFolder = voterFolder;
-        this.voice = voice;
-        this.folder = new StoreFolder(voterFolder.store());
-        this.voters = settings.voters().keySet();
-        this.isChanging = settings.isChanging();
+        this.voterDirectory = voterDirectory;
+        this.votingPermit = votingPermit;
+        this.storeDirectory = new StoreDirectory(voterDirectory.storeDirectory());
+        this.configuredVoters = settings.voters().keySet();
+        this.hasDynamicVoters = settings.hasDynamicVoters();
         this.listener = listener;
     }
 
@@ -108,13 +108,13 @@ final class JournalStateMachine extends BaseStateMachine {
             throws IOException {
         super.initialize(server, group, storage);
         this.storage = storage;
-        desk =
-                new VoterDesk(
+        requestHandler =
+                new VoterRequestHandler(
                         server,
-                        query -> reading(open -> open.query(query)),
+                        query -> withReadLock(journalLogic -> journalLogic.query(query)),
                         () -> getLastAppliedTermIndex().getIndex(),
-                        () -> !voice.isGiven() || voterFolder.beginsAnew(),
-                        voterFolder.ages());
+                        () -> !votingPermit.isGranted() || voterDirectory.isResyncing(),
+                        voterDirectory.ages());
         getLifeCycle()
                 .startAndTransition(() -> {
                     snapshots.init(storage);
@@ -136,14 +136,14 @@ final class JournalStateMachine extends BaseStateMachine {
     /** Puts the received snapshot on the disk. Ratis itself syncs only its sum. */
     private void syncSnapshot() {
         try {
-            SyncedFiles.all(received());
+            RaftFileSync.syncRecursively(receivedSnapshotDirectory());
         } catch (IOException e) {
             throw new UncheckedIOException(
-                    "Cannot sync the snapshot in %s to disk".formatted(received()), e);
+                    "Cannot sync the snapshot in %s to disk".formatted(receivedSnapshotDirectory()), e);
         }
     }
 
-    private Path received() {
+    private Path receivedSnapshotDirectory() {
         return Objects.requireNonNull(storage).getStorageDir().getTmpDir().toPath();
     }
 
@@ -164,9 +164,9 @@ final class JournalStateMachine extends BaseStateMachine {
             if (store != null) {
                 store.close();
             }
-            var opened = folder.open(Optional.ofNullable(snapshots.loadLatestSnapshot()));
-            store = opened;
-            logic = new JournalLogic(opened, voters);
+            var newStore = storeDirectory.open(Optional.ofNullable(snapshots.loadLatestSnapshot()));
+            store = newStore;
+            logic = new JournalLogic(newStore, configuredVoters);
             if (logic.version() > ClusterVersion.NEWEST) {
                 throw new IOException(
                         "the cluster is at version %d, but this build of Belay supports only cluster versions %d and %d. Install the same build as on the other nodes"
@@ -177,7 +177,7 @@ final class JournalStateMachine extends BaseStateMachine {
             }
             uncommittedEntries = 0;
             uncommittedBytes = 0;
-            opened.applied().ifPresent(this::setLastAppliedTermIndex);
+            newStore.lastApplied().ifPresent(this::setLastAppliedTermIndex);
             publishCounters();
         } finally {
             lock.writeLock().unlock();
@@ -187,27 +187,27 @@ final class JournalStateMachine extends BaseStateMachine {
     @Override
     public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
         var entry = Objects.requireNonNull(transaction.getLogEntry());
-        var at = TermIndex.valueOf(entry);
-        if (at.getIndex() <= getLastAppliedTermIndex().getIndex()) {
+        var termIndex = TermIndex.valueOf(entry);
+        if (termIndex.getIndex() <= getLastAppliedTermIndex().getIndex()) {
             return CompletableFuture.completedFuture(Message.EMPTY);
         }
         long offsetBefore = newestOffset;
-        var answer = apply(at, entry);
-        updateLastAppliedTermIndex(at);
+        var reply = apply(termIndex, entry);
+        updateLastAppliedTermIndex(termIndex);
         if (newestOffset != offsetBefore) {
             listener.onAppend();
         }
-        return CompletableFuture.completedFuture(message(answer));
+        return CompletableFuture.completedFuture(message(reply));
     }
 
-    private byte[] apply(TermIndex at, LogEntryProto entry) {
+    private byte[] apply(TermIndex termIndex, LogEntryProto entry) {
         var command = entry.getStateMachineLogEntry().getLogData().toByteArray();
-        var answer =
-                changing(open -> {
-                    var done = Objects.requireNonNull(logic).apply(at.getIndex(), command);
-                    open.setApplied(at);
+        var reply =
+                withWriteLock(openStore -> {
+                    var result = Objects.requireNonNull(logic).apply(termIndex.getIndex(), command);
+                    openStore.setLastApplied(termIndex);
                     publishCounters();
-                    return done;
+                    return result;
                 });
         uncommittedEntries++;
         uncommittedBytes += command.length;
@@ -216,19 +216,19 @@ final class JournalStateMachine extends BaseStateMachine {
             uncommittedEntries = 0;
             uncommittedBytes = 0;
         }
-        return answer;
+        return reply;
     }
 
     /** An entry that is Raft's own (a new leader, a new configuration). */
     @Override
     public void notifyTermIndexUpdated(long term, long index) {
-        var at = TermIndex.valueOf(term, index);
-        if (at.getIndex() > getLastAppliedTermIndex().getIndex()) {
-            changing(open -> {
-                open.setApplied(at);
-                return at;
+        var termIndex = TermIndex.valueOf(term, index);
+        if (termIndex.getIndex() > getLastAppliedTermIndex().getIndex()) {
+            withWriteLock(openStore -> {
+                openStore.setLastApplied(termIndex);
+                return termIndex;
             });
-            updateLastAppliedTermIndex(at);
+            updateLastAppliedTermIndex(termIndex);
         }
     }
 
@@ -236,10 +236,10 @@ final class JournalStateMachine extends BaseStateMachine {
     @Override
     public void notifyConfigurationChanged(
             long term, long index, RaftConfigurationProto configuration) {
-        if (isChanging && index > getLastAppliedTermIndex().getIndex()) {
-            changing(_ -> {
+        if (hasDynamicVoters && index > getLastAppliedTermIndex().getIndex()) {
+            withWriteLock(_ -> {
                 Objects.requireNonNull(logic)
-                        .elect(
+                        .setVoters(
                                 configuration.getPeersList().stream()
                                         .map(peer -> peer.getId().toStringUtf8())
                                         .toList());
@@ -255,16 +255,16 @@ final class JournalStateMachine extends BaseStateMachine {
     }
 
     /** Runs a change alone. A failure leaves half a change in memory: the store is given up. */
-    private <T> T changing(Function<JournalStore, T> change) {
+    private <T> T withWriteLock(Function<JournalStore, T> change) {
         lock.writeLock().lock();
         try {
-            return change.apply(whole());
+            return change.apply(requireOpenStore());
         } catch (UnknownCommandException e) {
             // The store is whole: nothing has changed.
             listener.onFatal(String.valueOf(e.getMessage()), e);
             throw e;
         } catch (RuntimeException e) {
-            giveUp(e);
+            discardStore(e);
             throw e;
         } finally {
             lock.writeLock().unlock();
@@ -280,73 +280,73 @@ final class JournalStateMachine extends BaseStateMachine {
         RuntimeException failure;
         lock.readLock().lock();
         try {
-            whole().commit();
+            requireOpenStore().commit();
             return;
         } catch (RuntimeException e) {
             failure = e;
         } finally {
             lock.readLock().unlock();
         }
-        changing(_ -> {
+        withWriteLock(_ -> {
             throw failure;
         });
     }
 
-    private JournalStore whole() {
+    private JournalStore requireOpenStore() {
         if (store == null || broken) {
             throw new IllegalStateException("The cluster log store is not open");
         }
         return store;
     }
 
-    private void giveUp(RuntimeException cause) {
+    private void discardStore(RuntimeException cause) {
         if (broken || store == null) {
             return;
         }
         broken = true;
-        store.abandon();
+        store.closeWithoutCommit();
         try {
-            folder.discard("store operation failed: " + cause);
+            storeDirectory.discard("store operation failed: " + cause);
         } catch (IOException e) {
             cause.addSuppressed(e);
         }
         listener.onFatal("The cluster log store failed", cause);
     }
 
-    /** Answers what other nodes ask of this voter, see {@link VoterDesk}. */
+    /** Answers what other nodes ask of this voter, see {@link VoterRequestHandler}. */
     @Override
     public CompletableFuture<Message> queryStale(Message request, long minIndex) {
-        return handle(request.getContent()).thenApply(answer -> message(answer.toBytes()));
+        return handle(request.getContent()).thenApply(reply -> message(reply.toBytes()));
     }
 
     /** The same for this node's own requests. */
-    CompletableFuture<VoterAnswer> handle(ByteString request) {
+    CompletableFuture<VoterResponse> handle(ByteString request) {
         try {
-            return Objects.requireNonNull(desk).handle(request);
+            return Objects.requireNonNull(requestHandler).handle(request);
         } catch (RuntimeException e) {
             return CompletableFuture.failedFuture(e);
         }
     }
 
-    /** See {@link VoterDesk#count(Electorate, Map)}. */
-    CompletableFuture<VoterAnswer> count(Electorate from, Map<String, String> to) {
-        return Objects.requireNonNull(desk).count(from, to);
+    /** See {@link VoterRequestHandler#changeVoters(VoterConfiguration, Map)}. */
+    CompletableFuture<VoterResponse> changeVoters(VoterConfiguration from, Map<String, String> to) {
+        return Objects.requireNonNull(requestHandler).changeVoters(from, to);
     }
 
     /** Reads this voter's own copy, which may lag. */
-    Reply queryLocally(Query query) {
-        return reading(open -> open.query(query));
+    JournalReply queryLocally(Query query) {
+        return withReadLock(journalLogic -> journalLogic.query(query));
     }
 
-    private <T> T reading(Function<JournalLogic, T> question) {
+    private <T> T withReadLock(Function<JournalLogic, T> reader) {
         lock.readLock().lock();
         try {
-            whole();
-            return question.apply(Objects.requireNonNull(logic));
+            requireOpenStore();
+            return reader.apply(Objects.requireNonNull(logic));
         } catch (MVStoreException e) {
             // The store can not be given up here: the write lock can not be had under the read
             // lock.
-            onDamage(e);
+            onCorruption(e);
             throw e;
         } finally {
             lock.readLock().unlock();
@@ -354,12 +354,12 @@ final class JournalStateMachine extends BaseStateMachine {
     }
 
     /** A page that can not be read: another voter's store has it, this one must be made anew. */
-    private void onDamage(MVStoreException cause) {
+    private void onCorruption(MVStoreException cause) {
         Thread.ofVirtual()
                 .start(() -> {
                     lock.writeLock().lock();
                     try {
-                        giveUp(cause);
+                        discardStore(cause);
                     } finally {
                         lock.writeLock().unlock();
                     }
@@ -376,15 +376,15 @@ final class JournalStateMachine extends BaseStateMachine {
      */
     @Override
     public long takeSnapshot() {
-        var finished = export.takeFinished();
-        if (finished.isPresent()) {
-            return finished.get();
+        var finishedIndex = snapshotExport.takeFinished();
+        if (finishedIndex.isPresent()) {
+            return finishedIndex.get();
         }
-        if (export.isIdle()) {
-            changing(open -> {
-                open.compact();
-                export.start(open.view(), getLastAppliedTermIndex());
-                return open;
+        if (snapshotExport.isIdle()) {
+            withWriteLock(openStore -> {
+                openStore.compact();
+                snapshotExport.start(openStore.view(), getLastAppliedTermIndex());
+                return openStore;
             });
         }
         return RaftLog.INVALID_LOG_INDEX;
@@ -403,14 +403,14 @@ final class JournalStateMachine extends BaseStateMachine {
     }
 
     /**
-     * @param all whether all groups are closed, as their server is; else a leader told this voter,
+     * @param allGroups whether all groups are closed, as their server is; else a leader told this voter,
      *     which stood for election, that nobody counts it
      */
     @Override
-    public void notifyServerShutdown(RoleInfoProto role, boolean all) {
-        if (!all) {
-            voterFolder.rememberThatItWasNotCounted();
-            listener.onUncounted();
+    public void notifyServerShutdown(RoleInfoProto role, boolean allGroups) {
+        if (!allGroups) {
+            voterDirectory.markRemoved();
+            listener.onRemovedFromVoters();
         }
     }
 
@@ -436,13 +436,13 @@ final class JournalStateMachine extends BaseStateMachine {
 
     @Override
     public void close() throws IOException {
-        export.close();
+        snapshotExport.close();
         lock.writeLock().lock();
         try {
             if (store != null && !broken && !store.isClosed()) {
                 store.sync();
                 store.close();
-                folder.closedCleanly();
+                storeDirectory.markClosedCleanly();
             }
         } finally {
             lock.writeLock().unlock();

@@ -23,8 +23,8 @@ import org.h2.mvstore.type.StringDataType;
  * #commit} that has nothing else beside it.
  */
 final class JournalStore implements AutoCloseable {
-    private static final String TERM = "term";
-    private static final String INDEX = "index";
+    private static final String TERM_KEY = "term";
+    private static final String INDEX_KEY = "index";
     private static final int CACHE_MIB = 8;
 
     private final MVStore store;
@@ -36,7 +36,7 @@ final class JournalStore implements AutoCloseable {
             maps.put(
                     table,
                     store.openMap(
-                            table.title(),
+                            table.mapName(),
                             new MVMap.Builder<String, byte[]>()
                                     .keyType(StringDataType.INSTANCE)
                                     .valueType(ByteArrayDataType.INSTANCE)));
@@ -68,27 +68,27 @@ final class JournalStore implements AutoCloseable {
     }
 
     /** The last Raft entry whose effect is in here; empty in a new store. */
-    Optional<TermIndex> applied() {
-        var term = map(Table.META).get(TERM);
-        var index = map(Table.META).get(INDEX);
+    Optional<TermIndex> lastApplied() {
+        var term = map(Table.META).get(TERM_KEY);
+        var index = map(Table.META).get(INDEX_KEY);
         return term == null || index == null
                 ? Optional.empty()
                 : Optional.of(
                         TermIndex.valueOf(new WireReader(term).i64(), new WireReader(index).i64()));
     }
 
-    void setApplied(TermIndex applied) {
-        setNumber(TERM, applied.getTerm());
-        setNumber(INDEX, applied.getIndex());
+    void setLastApplied(TermIndex applied) {
+        setCounter(TERM_KEY, applied.getTerm());
+        setCounter(INDEX_KEY, applied.getIndex());
     }
 
     /** A counter in {@link Table#META}; 0 when never set. */
-    long number(String name) {
+    long counter(String name) {
         var bytes = map(Table.META).get(name);
         return bytes == null ? 0 : new WireReader(bytes).i64();
     }
 
-    void setNumber(String name, long value) {
+    void setCounter(String name, long value) {
         map(Table.META).put(name, new WireWriter().i64(value).toBytes());
     }
 
@@ -128,11 +128,11 @@ final class JournalStore implements AutoCloseable {
         }
 
         Entries entries(Table table) {
-            var all = entries.get(table);
-            if (all == null) {
+            var tableEntries = entries.get(table);
+            if (tableEntries == null) {
                 throw new IllegalStateException("Unknown table " + table);
             }
-            return all;
+            return tableEntries;
         }
 
         @Override
@@ -170,7 +170,7 @@ final class JournalStore implements AutoCloseable {
     /**
      * Closes the store without what was not committed, after a failure in the middle of an entry.
      */
-    void abandon() {
+    void closeWithoutCommit() {
         store.closeImmediately();
     }
 

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * memory.
  *
  * <p>The majority is one of the voters that this leader has in Raft, and of the former ones, too,
- * while they change ({@link Electorate}). Voters from settings may be others: with them a leader
+ * while they change ({@link VoterConfiguration}). Voters from settings may be others: with them a leader
  * that was replaced and the voters that went with it would pass for a majority.
  *
  * <p>Why not Ratis' own: its leader asks a majority only once for each commit index. Between two
@@ -25,145 +25,145 @@ import org.jspecify.annotations.Nullable;
  */
 final class QuorumRead {
     /** A voter that is asked and silent is asked again; one that had no good answer, sooner. */
-    private static final Duration SILENT = Duration.ofMillis(500);
+    private static final Duration NO_REPLY_RETRY_DELAY = Duration.ofMillis(500);
 
-    private static final Duration PAUSE = Duration.ofMillis(30);
+    private static final Duration RETRY_DELAY = Duration.ofMillis(30);
 
-    private final RaftCaller caller;
+    private final JournalClient client;
     private final byte[] query;
     private final Duration timeout;
-    private final CompletableFuture<RaftCaller.Word> result = new CompletableFuture<>();
+    private final CompletableFuture<JournalClient.ReadResult> result = new CompletableFuture<>();
 
     /** Guarded by this: what each voter said last, and how often it was asked. */
-    private final Map<RaftPeerId, RaftCaller.Word> words = new HashMap<>();
+    private final Map<RaftPeerId, JournalClient.ReadResult> latestResponses = new HashMap<>();
 
-    private final Map<RaftPeerId, Integer> asked = new HashMap<>();
+    private final Map<RaftPeerId, Integer> attempts = new HashMap<>();
     private @Nullable Throwable lastFailure;
 
-    QuorumRead(RaftCaller caller, byte[] query, Duration timeout) {
-        this.caller = caller;
+    QuorumRead(JournalClient client, byte[] query, Duration timeout) {
+        this.client = client;
         this.query = query;
         this.timeout = timeout;
     }
 
     CompletableFuture<byte[]> result() {
-        return result.thenApply(RaftCaller.Word::answer);
+        return result.thenApply(JournalClient.ReadResult::reply);
     }
 
     /** Whom the leader that was confirmed had for voters. */
-    CompletableFuture<Electorate> electorate() {
-        return result.thenApply(RaftCaller.Word::electorate);
+    CompletableFuture<VoterConfiguration> configuration() {
+        return result.thenApply(JournalClient.ReadResult::configuration);
     }
 
     void start() {
-        later(timeout, this::timeOut);
-        caller.voters().forEach(voter -> caller.soon(() -> ask(voter)));
+        schedule(timeout, this::onTimeout);
+        client.voters().forEach(voter -> client.execute(() -> sendQuery(voter)));
     }
 
     /**
      * Runs a task later, unless the answer is there before: reads are many, and each timer that
      * fires is work.
      */
-    private void later(Duration delay, Runnable task) {
+    private void schedule(Duration delay, Runnable task) {
         if (!result.isDone()) {
-            var timer = caller.later(delay, task);
+            var timer = client.schedule(delay, task);
             result.whenComplete((_, _) -> timer.cancel(false));
         }
     }
 
-    private void timeOut() {
-        var why =
+    private void onTimeout() {
+        var failure =
                 new TimeoutException("No leader confirmed by a quorum responded within " + timeout);
         synchronized (this) {
             if (lastFailure != null) {
-                why.initCause(lastFailure);
+                failure.initCause(lastFailure);
             }
         }
-        fail(why);
+        fail(failure);
     }
 
-    void fail(Throwable why) {
-        result.completeExceptionally(why);
+    void fail(Throwable failure) {
+        result.completeExceptionally(failure);
     }
 
     /** Somebody leads now, and is asked at once. */
-    void leaderChanged(RaftPeerId leader) {
-        caller.soon(() -> ask(leader));
+    void onLeaderChanged(RaftPeerId leader) {
+        client.execute(() -> sendQuery(leader));
     }
 
-    private void ask(RaftPeerId voter) {
+    private void sendQuery(RaftPeerId voter) {
         if (result.isDone()) {
             return;
         }
-        int number;
+        int attempt;
         synchronized (this) {
-            number = asked.merge(voter, 1, Integer::sum);
+            attempt = attempts.merge(voter, 1, Integer::sum);
         }
-        later(SILENT, () -> again(voter, number));
-        caller.word(voter, query)
-                .whenComplete((word, failure) -> {
+        schedule(NO_REPLY_RETRY_DELAY, () -> retry(voter, attempt));
+        client.readResult(voter, query)
+                .whenComplete((response, failure) -> {
                     if (failure != null) {
-                        failed(failure);
+                        onFailure(failure);
                     } else {
-                        answered(voter, word);
+                        onResponse(voter, response);
                     }
-                    later(PAUSE, () -> again(voter, number));
+                    schedule(RETRY_DELAY, () -> retry(voter, attempt));
                 });
     }
 
     /** Asks a voter again, unless somebody has done so already. */
-    private void again(RaftPeerId voter, int number) {
+    private void retry(RaftPeerId voter, int attempt) {
         synchronized (this) {
-            if (asked.getOrDefault(voter, 0) != number) {
+            if (attempts.getOrDefault(voter, 0) != attempt) {
                 return;
             }
         }
-        ask(voter);
+        sendQuery(voter);
     }
 
-    private synchronized void failed(Throwable why) {
-        lastFailure = why;
+    private synchronized void onFailure(Throwable failure) {
+        lastFailure = failure;
     }
 
-    private void answered(RaftPeerId voter, RaftCaller.Word word) {
-        Optional<RaftCaller.Word> leader;
+    private void onResponse(RaftPeerId voter, JournalClient.ReadResult response) {
+        Optional<JournalClient.ReadResult> leaderResponse;
         synchronized (this) {
-            words.put(voter, word);
-            leader = confirmed();
+            latestResponses.put(voter, response);
+            leaderResponse = findConfirmedLeader();
         }
-        if (leader.isPresent()) {
-            caller.quorumAnswered();
-            result.complete(leader.get());
-        } else if (word.ledTerm() > 0) {
-            askNewOnes(word.electorate());
+        if (leaderResponse.isPresent()) {
+            client.recordQuorumContact();
+            result.complete(leaderResponse.get());
+        } else if (response.leaderTerm() > 0) {
+            queryNewVoters(response.configuration());
         }
     }
 
     /** Voters of whom this node did not know when the read began. */
-    private void askNewOnes(Electorate electorate) {
-        for (var id : electorate.all()) {
+    private void queryNewVoters(VoterConfiguration configuration) {
+        for (var id : configuration.allVoterIds()) {
             var voter = RaftPeerId.valueOf(id);
             boolean isNew;
             synchronized (this) {
-                isNew = !asked.containsKey(voter);
+                isNew = !attempts.containsKey(voter);
             }
             if (isNew) {
-                caller.soon(() -> again(voter, 0));
+                client.execute(() -> retry(voter, 0));
             }
         }
     }
 
-    private Optional<RaftCaller.Word> confirmed() {
-        return words.values().stream()
-                .filter(word -> word.ledTerm() > 0 && isNewest(word))
+    private Optional<JournalClient.ReadResult> findConfirmedLeader() {
+        return latestResponses.values().stream()
+                .filter(response -> response.leaderTerm() > 0 && isConfirmedByMajority(response))
                 .findFirst();
     }
 
-    private boolean isNewest(RaftCaller.Word leaders) {
-        return leaders.electorate()
+    private boolean isConfirmedByMajority(JournalClient.ReadResult leaderResponse) {
+        return leaderResponse.configuration()
                 .isMajority(id -> {
-                    var word = words.get(RaftPeerId.valueOf(id));
-                    return word != null && word.term() <= leaders.ledTerm();
+                    var response = latestResponses.get(RaftPeerId.valueOf(id));
+                    return response != null && response.term() <= leaderResponse.leaderTerm();
                 });
     }
 }

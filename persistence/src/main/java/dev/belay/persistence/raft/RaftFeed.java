@@ -19,12 +19,12 @@ final class RaftFeed implements JournalFeed {
     }
 
     @Override
-    public CompletionStage<List<Entry>> read(long from, int max) {
-        return journal.history(new Query.History(from, max, PAGE_BYTES))
-                .thenApply(entries -> entries.stream().map(this::entry).toList());
+    public CompletionStage<List<Entry>> read(long from, int maxEvents) {
+        return journal.history(new Query.History(from, maxEvents, PAGE_BYTES))
+                .thenApply(entries -> entries.stream().map(this::deserialize).toList());
     }
 
-    private Entry entry(HistoryEntry entry) {
+    private Entry deserialize(HistoryEntry entry) {
         var event = serialization.deserialize(entry.event().bytes(), PersistentRepr.class).get();
         return new Entry(
                 entry.offset(), entry.persistenceId(), entry.event().sequenceNr(), event.payload());
@@ -37,6 +37,6 @@ final class RaftFeed implements JournalFeed {
 
     @Override
     public Runnable onAppend(Runnable listener) {
-        return journal.onAppend(listener);
+        return journal.addAppendListener(listener);
     }
 }

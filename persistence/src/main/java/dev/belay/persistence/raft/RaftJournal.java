@@ -2,7 +2,7 @@ package dev.belay.persistence.raft;
 
 import dev.belay.cluster.ClusterFormation;
 import dev.belay.cluster.ClusterVersion;
-import dev.belay.cluster.DurationTally;
+import dev.belay.cluster.DurationHistogram;
 import dev.belay.cluster.LeaseAuthority;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
@@ -38,65 +38,65 @@ import org.slf4j.LoggerFactory;
  */
 public final class RaftJournal implements LeaseAuthority, ClusterFormation, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RaftJournal.class);
-    private static final Duration WATCH_INTERVAL = Duration.ofMillis(500);
-    private static final Duration A_MOMENT = Duration.ofSeconds(2);
+    private static final Duration MONITOR_INTERVAL = Duration.ofMillis(500);
+    private static final Duration RECENT_CONTACT_WINDOW = Duration.ofSeconds(2);
 
-    private static final int LOOKS = 3;
-    private static final Duration BETWEEN_LOOKS = Duration.ofMillis(200);
+    private static final int MAX_PROBE_ATTEMPTS = 3;
+    private static final Duration PROBE_RETRY_DELAY = Duration.ofMillis(200);
 
     /**
      * How long Ratis may take to say why it closes: it does so when it has closed, after a second
      * and more.
      */
-    private static final Duration LAST_WORD = Duration.ofSeconds(5);
+    private static final Duration FAILURE_REPORT_GRACE = Duration.ofSeconds(5);
 
     /** How often it is seen whether a new voter still answers while it gets the journal. */
-    private static final Duration LONGEST_SILENCE = Duration.ofSeconds(10);
+    private static final Duration NEW_VOTER_CHECK_INTERVAL = Duration.ofSeconds(10);
 
     /** How this node sees the quorum: {@code sinceQuorum} is the age of the last answer. */
     public record Health(Optional<String> leader, boolean isLeader, Duration sinceQuorum) {}
 
     private final JournalSettings settings;
     private final Optional<VoterPeer> voter;
-    private final RaftCaller caller;
-    private final NewsOfAppends news = new NewsOfAppends();
-    private final DurationTally appends = new DurationTally();
+    private final JournalClient client;
+    private final AppendNotifier appendNotifier = new AppendNotifier();
+    private final DurationHistogram appendLatency = new DurationHistogram();
     private final Consumer<String> onFatal;
-    private final java.util.concurrent.atomic.AtomicBoolean ended =
+    private final java.util.concurrent.atomic.AtomicBoolean terminated =
             new java.util.concurrent.atomic.AtomicBoolean();
 
     /** The newest step to other voters; guarded by this. */
-    private CompletableFuture<Void> change = CompletableFuture.completedFuture(null);
+    private CompletableFuture<Void> voterChange = CompletableFuture.completedFuture(null);
 
     /** What a node without a copy of its own was last told. */
-    private volatile Reply.Status seen = new Reply.Status(0, 0, ClusterVersion.FIRST);
+    private volatile JournalReply.Status lastStatus = new JournalReply.Status(0, 0, ClusterVersion.FIRST);
 
     private RaftJournal(
             JournalSettings settings,
             Consumer<String> onFatal,
-            Consumer<String> onForgotten,
-            Runnable onSetBack)
+            Consumer<String> onDataLoss,
+            Runnable onRollback)
             throws IOException {
         this.settings = settings;
         this.onFatal = onFatal;
         // The peer's first news can come before there is a caller to hear them.
-        var callerReady = new CompletableFuture<RaftCaller>();
+        var clientFuture = new CompletableFuture<JournalClient>();
         voter =
                 settings.isVoter()
-                        ? Optional.of(VoterPeer.start(settings, listener(callerReady)))
+                        ? Optional.of(VoterPeer.start(settings, stateMachineListener(clientFuture)))
                         : Optional.empty();
-        caller = new RaftCaller(settings, voter);
-        callerReady.complete(caller);
+        client = new JournalClient(settings, voter);
+        clientFuture.complete(client);
         voter.ifPresent(peer ->
-                new VoterClaims(
+                new VoterBootstrap(
                                 settings,
-                                caller,
+                                client,
                                 peer,
-                                why -> end(why, onForgotten),
-                                this::fatal,
-                                onSetBack)
+                                reason -> terminate(reason, onDataLoss),
+                                this::reportFatal,
+                                onRollback)
                         .start());
-        caller.later(WATCH_INTERVAL, this::watch);
+        client.schedule(MONITOR_INTERVAL, this::monitor);
     }
 
     /**
@@ -115,118 +115,118 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     /**
      * The same, for those who tell apart why the process must end.
      *
-     * @param onForgotten called instead of {@code onFatal} when this node's folder is empty but its
+     * @param onDataLoss called instead of {@code onFatal} when this node's folder is empty but its
      *     voter took part in the journal before, or when its log can not be read: it does not start
      *     again before an operator did something, and the text says what
-     * @param onSetBack called when this node's folder turns out to be an older copy of itself:
+     * @param onRollback called when this node's folder turns out to be an older copy of itself:
      *     whatever else lies on this machine may be older, too. Called again if it throws. This
-     *     node joins no cluster before that is clear, see {@link #booted}
+     *     node joins no cluster before that is clear, see {@link #recordBoot}
      */
     public static RaftJournal start(
             JournalSettings settings,
             Consumer<String> onFatal,
-            Consumer<String> onForgotten,
-            Runnable onSetBack)
+            Consumer<String> onDataLoss,
+            Runnable onRollback)
             throws IOException {
         try {
-            return new RaftJournal(settings, onFatal, onForgotten, onSetBack);
+            return new RaftJournal(settings, onFatal, onDataLoss, onRollback);
         } catch (UnreadableLogException e) {
-            onForgotten.accept(String.valueOf(e.getMessage()));
+            onDataLoss.accept(String.valueOf(e.getMessage()));
             throw e;
         }
     }
 
-    private JournalStateMachine.Listener listener(CompletableFuture<RaftCaller> callerReady) {
+    private JournalStateMachine.Listener stateMachineListener(CompletableFuture<JournalClient> clientFuture) {
         return new JournalStateMachine.Listener() {
             @Override
             public void onAppend() {
-                news.tell();
+                appendNotifier.notifyListeners();
             }
 
             @Override
             public void onLeader(RaftPeerId leader) {
-                var _ = callerReady.thenAccept(ready -> ready.leaderIs(leader));
+                var _ = clientFuture.thenAccept(readyClient -> readyClient.setLeader(leader));
             }
 
             @Override
-            public void onUncounted() {
-                if (settings.isChanging()) {
+            public void onRemovedFromVoters() {
+                if (settings.hasDynamicVoters()) {
                     return; // Whoever follows the list of nodes ends this process in good order.
                 }
-                fatal(
+                reportFatal(
                         "This node was removed from the voters because an operator readmitted it. It will ask to rejoin on its next start");
             }
 
             @Override
-            public void onFatal(String why, Throwable cause) {
-                LOG.error(why, cause);
-                fatal(new JournalRoom(settings.folder()).told(cause).orElse(why + ": " + cause));
+            public void onFatal(String reason, Throwable cause) {
+                LOG.error(reason, cause);
+                reportFatal(new JournalDiskSpace(settings.directory()).diskFullMessage(cause).orElse(reason + ": " + cause));
             }
         };
     }
 
-    private void fatal(String why) {
-        end(why, onFatal);
+    private void reportFatal(String reason) {
+        terminate(reason, onFatal);
     }
 
-    private void end(String why, Consumer<String> how) {
-        if (ended.compareAndSet(false, true)) {
-            how.accept(why);
+    private void terminate(String reason, Consumer<String> handler) {
+        if (terminated.compareAndSet(false, true)) {
+            handler.accept(reason);
         }
     }
 
-    private void watch() {
-        if (ended.get()) {
+    private void monitor() {
+        if (terminated.get()) {
             return;
         }
         if (voter.isPresent()) {
             if (voter.get().isAlive()) {
                 try {
-                    voter.get().watch();
+                    voter.get().poll();
                 } finally {
-                    if (copy().isPresent()) {
-                        caller.later(WATCH_INTERVAL, this::watch);
+                    if (activeVoter().isPresent()) {
+                        client.schedule(MONITOR_INTERVAL, this::monitor);
                     } else {
-                        askForNews();
+                        pollStatus();
                     }
                 }
             } else {
-                caller.later(LAST_WORD, () -> fatal("This node's Raft peer stopped unexpectedly"));
+                client.schedule(FAILURE_REPORT_GRACE, () -> reportFatal("This node's Raft peer stopped unexpectedly"));
             }
             return;
         }
-        askForNews();
+        pollStatus();
     }
 
     /**
      * This node's voter, if its copy of the journal counts as this node's. One that is to join the
      * others may have to wait for them, with nothing.
      */
-    private Optional<VoterPeer> copy() {
+    private Optional<VoterPeer> activeVoter() {
         return voter.filter(
-                peer -> !settings.isChanging() || (peer.takesPart() && !peer.beginsAnew()));
+                peer -> !settings.hasDynamicVoters() || (peer.hasJoinedGroup() && !peer.isResyncing()));
     }
 
-    private void askForNews() {
+    private void pollStatus() {
         var _ =
-                ask(new Query.Status())
-                        .whenComplete((answer, _) -> {
-                            if (answer instanceof Reply.Status status) {
-                                update(status);
+                read(new Query.Status())
+                        .whenComplete((reply, _) -> {
+                            if (reply instanceof JournalReply.Status status) {
+                                updateStatus(status);
                             }
-                            caller.later(WATCH_INTERVAL, this::watch);
+                            client.schedule(MONITOR_INTERVAL, this::monitor);
                         });
     }
 
-    private void update(Reply.Status status) {
-        boolean isNews = status.newestOffset() > seen.newestOffset();
-        seen =
-                new Reply.Status(
+    private void updateStatus(JournalReply.Status status) {
+        boolean hasNewEvents = status.newestOffset() > lastStatus.newestOffset();
+        lastStatus =
+                new JournalReply.Status(
                         status.newestOffset(),
                         status.generation(),
-                        Math.max(status.version(), seen.version()));
-        if (isNews) {
-            news.tell();
+                        Math.max(status.version(), lastStatus.version()));
+        if (hasNewEvents) {
+            appendNotifier.notifyListeners();
         }
     }
 
@@ -234,41 +234,41 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
 
     @Override
     public CompletionStage<Verdict> renew(ServerName server, Incarnation incarnation) {
-        return ask(new Query.Renew(server.value(), incarnation.value()))
-                .thenApply(answer -> as(Reply.Lease.class, answer).verdict());
+        return read(new Query.RenewLease(server.value(), incarnation.value()))
+                .thenApply(reply -> expectReply(JournalReply.Lease.class, reply).verdict());
     }
 
     @Override
-    public CompletionStage<Void> booted(ServerName node, UUID run) {
-        if (voter.map(VoterPeer::isUnsure).orElse(false)) {
+    public CompletionStage<Void> recordBoot(ServerName node, UUID runId) {
+        if (voter.map(VoterPeer::isLogUnverified).orElse(false)) {
             return CompletableFuture.failedFuture(
                     new JournalException.Refused(
                             "this node is still verifying with the other voters that its data was not rolled back"));
         }
-        return done(new Command.Booted(node.value(), run));
+        return submitExpectingDone(new Command.RecordBoot(node.value(), runId));
     }
 
     @Override
-    public CompletionStage<ClusterFormation.Answer> found(ServerName node, UUID run, boolean all) {
-        return tell(new Command.Found(node.value(), run, all))
-                .thenApply(answer ->
-                        switch (answer) {
-                            case Reply.FoundGranted(var generation) ->
-                                    new ClusterFormation.Answer.Granted(generation);
-                            case Reply.FoundRefused(var why) ->
-                                    new ClusterFormation.Answer.Refused(why);
-                            default -> throw refused(answer);
+    public CompletionStage<ClusterFormation.FoundingResult> requestFounding(ServerName node, UUID runId, boolean requireAllVoters) {
+        return submit(new Command.FoundCluster(node.value(), runId, requireAllVoters))
+                .thenApply(reply ->
+                        switch (reply) {
+                            case JournalReply.FoundingGranted(var generation) ->
+                                    new ClusterFormation.FoundingResult.Granted(generation);
+                            case JournalReply.FoundingRefused(var reason) ->
+                                    new ClusterFormation.FoundingResult.Refused(reason);
+                            default -> throw rejection(reply);
                         });
     }
 
     @Override
-    public CompletionStage<Void> joined(ServerName node, UUID run) {
-        return done(new Command.Joined(node.value(), run));
+    public CompletionStage<Void> recordJoin(ServerName node, UUID runId) {
+        return submitExpectingDone(new Command.RecordJoin(node.value(), runId));
     }
 
     @Override
     public long newestGeneration() {
-        return copy().map(peer -> peer.machine().generation()).orElseGet(() -> seen.generation());
+        return activeVoter().map(peer -> peer.stateMachine().generation()).orElseGet(() -> lastStatus.generation());
     }
 
     // The cluster's version
@@ -276,15 +276,15 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     /** The newest one that this node knows; it never falls. */
     public int version() {
         // A voter that is to join the others has a copy that is empty yet.
-        return Math.max(seen.version(), copy().map(peer -> peer.machine().version()).orElse(0));
+        return Math.max(lastStatus.version(), activeVoter().map(peer -> peer.stateMachine().version()).orElse(0));
     }
 
     /**
      * Gives the cluster its next version, when all nodes understand it. Repeating is safe. Fails
      * with {@link JournalException.Refused} if it is not the next one.
      */
-    public CompletionStage<Void> raise(int to) {
-        return done(new Command.RaiseVersion(to));
+    public CompletionStage<Void> upgradeVersion(int version) {
+        return submitExpectingDone(new Command.UpgradeVersion(version));
     }
 
     // Voters
@@ -295,46 +295,46 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * JournalException.Refused} if it still has its data, or is no voter. Repeating is safe.
      */
     public CompletionStage<Void> readmit(String name) {
-        if (settings.isChanging()) {
+        if (settings.hasDynamicVoters()) {
             return CompletableFuture.failedFuture(
                     new JournalException.Refused(
                             "in this cluster, a node that lost its data must rejoin. Run belay server add, and then on that node: belay join --instead-of "
                                     + name));
         }
-        var lost = RaftPeerId.valueOf(name);
-        if (!caller.voters().contains(lost)) {
+        var voterId = RaftPeerId.valueOf(name);
+        if (!client.voters().contains(voterId)) {
             return CompletableFuture.failedFuture(
                     new JournalException.Refused(name + " is not a voting node"));
         }
-        return hasData(lost, LOOKS)
+        return hasData(voterId, MAX_PROBE_ATTEMPTS)
                 .thenCompose(hasData ->
                         hasData
                                 ? CompletableFuture.failedFuture(
                                         new JournalException.Refused(
                                                 name
                                                         + " still has its copy of the cluster log and does not need to be readmitted"))
-                                : caller.change(VoterDesk.discount(name)))
-                .thenCompose(_ -> done(new Command.Readmits(name)));
+                                : client.sendToLeader(VoterRequestHandler.removeVoter(name)))
+                .thenCompose(_ -> submitExpectingDone(new Command.ReadmitVoter(name)));
     }
 
     /**
      * Whether a voter still has its data. One look without an answer says little, as a connection
      * may just be made anew.
      */
-    private CompletableFuture<Boolean> hasData(RaftPeerId voter, int looks) {
-        return caller.look(voter, QueryCodec.encode(new Query.Standing(voter.toString())))
+    private CompletableFuture<Boolean> hasData(RaftPeerId voterId, int attemptsLeft) {
+        return client.queryLocalCopy(voterId, QueryCodec.encode(new Query.VoterRegistration(voterId.toString())))
                 .handle((_, failure) -> Optional.ofNullable(failure))
                 .thenCompose(failure -> {
                     if (failure.isEmpty()
-                            || looks == 1
-                            || VoterGuard.knowsNoJournal(failure.get())) {
+                            || attemptsLeft == 1
+                            || EmptyVoterCheck.isNoJournalError(failure.get())) {
                         return CompletableFuture.completedFuture(failure.isEmpty());
                     }
-                    var later = new CompletableFuture<Boolean>();
-                    caller.later(
-                            BETWEEN_LOOKS,
-                            () -> hasData(voter, looks - 1).thenAccept(later::complete));
-                    return later;
+                    var retry = new CompletableFuture<Boolean>();
+                    client.schedule(
+                            PROBE_RETRY_DELAY,
+                            () -> hasData(voterId, attemptsLeft - 1).thenAccept(retry::complete));
+                    return retry;
                 });
     }
 
@@ -342,33 +342,33 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * Takes the next step to other voters, if this node leads and there is one to take. To be
      * called again and again: whatever interrupts it, the next leader's call goes on from there.
      *
-     * @param shall the addresses of those that shall vote, by their Raft ids
+     * @param desiredVoters the addresses of those that shall vote, by their Raft ids
      * @return completes when the step is taken, or there is none now. While it does not, no other
      *     is taken
      */
-    public synchronized CompletionStage<Void> changeVoters(Map<String, String> shall) {
-        if (change.isDone()) {
-            change = nextChange(shall);
+    public synchronized CompletionStage<Void> changeVoters(Map<String, String> desiredVoters) {
+        if (voterChange.isDone()) {
+            voterChange = nextChange(desiredVoters);
         }
-        return change;
+        return voterChange;
     }
 
-    private CompletableFuture<Void> nextChange(Map<String, String> shall) {
+    private CompletableFuture<Void> nextChange(Map<String, String> desiredVoters) {
         if (!isLeader()) {
             return CompletableFuture.completedFuture(null);
         }
         try {
-            var now = voter.orElseThrow().electorate();
-            if (now.present().keySet().equals(shall.keySet())) {
+            var configuration = voter.orElseThrow().configuration();
+            if (configuration.current().keySet().equals(desiredVoters.keySet())) {
                 return CompletableFuture.completedFuture(null);
             }
-            caller.meet(shall);
-            var asked = new TreeSet<>(shall.keySet());
-            asked.addAll(now.present().keySet());
-            return answering(asked)
-                    .thenCompose(answering ->
-                            VoterStep.next(now, shall, answering::contains)
-                                    .map(next -> take(now, next))
+            client.addPeerAddresses(desiredVoters);
+            var idsToProbe = new TreeSet<>(desiredVoters.keySet());
+            idsToProbe.addAll(configuration.current().keySet());
+            return findResponsiveVoters(idsToProbe)
+                    .thenCompose(responsiveIds ->
+                            VoterChangePlanner.nextVoters(configuration, desiredVoters, responsiveIds::contains)
+                                    .map(nextVoters -> applyVoterChange(configuration, nextVoters))
                                     .orElseGet(() -> CompletableFuture.completedFuture(null)));
         } catch (IOException e) {
             return CompletableFuture.failedFuture(e);
@@ -378,83 +378,83 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     /** Whether these vote, and no change is under way, as far as this node knows. */
     public boolean hasVoters(Set<String> ids) {
         try {
-            var now = voter.orElseThrow().electorate();
-            return now.former().isEmpty() && now.present().keySet().equals(ids);
+            var configuration = voter.orElseThrow().configuration();
+            return configuration.previous().isEmpty() && configuration.current().keySet().equals(ids);
         } catch (IOException _) {
             return false;
         }
     }
 
     /** Whether this node has a vote that waits to be counted. */
-    public boolean waitsToVote() {
-        return settings.isChanging() && voter.isPresent() && copy().isEmpty();
+    public boolean isAwaitingPromotion() {
+        return settings.hasDynamicVoters() && voter.isPresent() && activeVoter().isEmpty();
     }
 
     /**
      * Whether this node voted, and Raft does without it now, by the word of a majority. One that is
      * not counted yet has lost nothing.
      */
-    public CompletionStage<Boolean> hasLostVote() {
-        if (!settings.isChanging()
-                || voter.filter(peer -> peer.takesPart() && !peer.beginsAnew()).isEmpty()) {
+    public CompletionStage<Boolean> wasRemovedAsVoter() {
+        if (!settings.hasDynamicVoters()
+                || voter.filter(peer -> peer.hasJoinedGroup() && !peer.isResyncing()).isEmpty()) {
             return CompletableFuture.completedFuture(false);
         }
-        return caller.voters(QueryCodec.encode(new Query.Status()))
-                .thenApply(now -> !now.all().contains(settings.node()));
+        return client.resolveVoters(QueryCodec.encode(new Query.Status()))
+                .thenApply(configuration -> !configuration.allVoterIds().contains(settings.node()));
     }
 
     /**
      * The names of the nodes whose votes count, also of those about to lose them, by the word of a
      * majority.
      */
-    public CompletionStage<Set<String>> voting() {
-        return caller.voters(QueryCodec.encode(new Query.Status()))
-                .thenApply(now ->
-                        now.all().stream()
-                                .map(VoterIds::node)
+    public CompletionStage<Set<String>> votingNodes() {
+        return client.resolveVoters(QueryCodec.encode(new Query.Status()))
+                .thenApply(configuration ->
+                        configuration.allVoterIds().stream()
+                                .map(VoterIds::nodeName)
                                 .collect(Collectors.toUnmodifiableSet()));
     }
 
     /** Whether nobody else votes, as far as this node knows. */
     public boolean isOnlyVoter(String node) {
-        return caller.counted().stream().map(VoterIds::node).allMatch(node::equals);
+        return client.voterIds().stream().map(VoterIds::nodeName).allMatch(node::equals);
     }
 
     /** Those voters that run and have a folder for this journal. */
-    private CompletableFuture<Set<String>> answering(Set<String> ids) {
-        Set<String> answering = ConcurrentHashMap.newKeySet();
+    private CompletableFuture<Set<String>> findResponsiveVoters(Set<String> ids) {
+        Set<String> responsiveIds = ConcurrentHashMap.newKeySet();
         return CompletableFuture.allOf(
                         ids.stream()
                                 .map(id ->
-                                        caller.greet(RaftPeerId.valueOf(id))
+                                        client.ping(RaftPeerId.valueOf(id))
                                                 .orTimeout(
                                                         settings.attemptTimeout().toMillis(),
                                                         TimeUnit.MILLISECONDS)
                                                 .handle((_, failure) ->
-                                                        (failure == null || isWaiting(failure))
-                                                                && answering.add(id)))
+                                                        (failure == null || isNotReadyError(failure))
+                                                                && responsiveIds.add(id)))
                                 .toArray(CompletableFuture[]::new))
-                .thenApply(_ -> answering);
+                .thenApply(_ -> responsiveIds);
     }
 
     /** Whether a voter has a folder for the journal, and waits for the leader to count it. */
-    private static boolean isWaiting(Throwable why) {
-        return Stream.iterate(why, Objects::nonNull, Throwable::getCause)
+    private static boolean isNotReadyError(Throwable failure) {
+        return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
                 .anyMatch(ServerNotReadyException.class::isInstance);
     }
 
-    private CompletableFuture<Void> take(Electorate now, Map<String, String> next) {
-        LOG.info("Voters are changing from {} to {}", now.all(), next.keySet());
-        var change = voter.orElseThrow().machine().count(now, next);
-        var fresh = new TreeSet<>(next.keySet());
-        fresh.removeAll(now.present().keySet());
-        watchOver(change, fresh);
-        return change.handle((answer, failure) -> {
-            if (answer instanceof VoterAnswer.Applied) {
-                LOG.info("Voters are now {}", next.keySet());
+    private CompletableFuture<Void> applyVoterChange(VoterConfiguration configuration, Map<String, String> nextVoters) {
+        LOG.info("Voters are changing from {} to {}", configuration.allVoterIds(), nextVoters.keySet());
+        var change = voter.orElseThrow().stateMachine().changeVoters(configuration, nextVoters);
+        var addedVoters = new TreeSet<>(nextVoters.keySet());
+        addedVoters.removeAll(configuration.current().keySet());
+        monitorVoterChange(change, addedVoters);
+        return change.handle((reply, failure) -> {
+            if (reply instanceof VoterResponse.Applied) {
+                LOG.info("Voters are now {}", nextVoters.keySet());
             } else {
                 LOG.info(
-                        "Voter change is not complete yet: {}", failure != null ? failure : answer);
+                        "Voter change is not complete yet: {}", failure != null ? failure : reply);
             }
             return null;
         });
@@ -464,62 +464,62 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * Ratis (3.3.0) may wait without end for a new voter that died meanwhile, and refuses every
      * other change until then, a hand-over too. Then this process has to start anew.
      */
-    private void watchOver(CompletableFuture<VoterAnswer> change, Set<String> fresh) {
-        caller.later(
-                LONGEST_SILENCE,
+    private void monitorVoterChange(CompletableFuture<VoterResponse> change, Set<String> addedVoters) {
+        client.schedule(
+                NEW_VOTER_CHECK_INTERVAL,
                 () -> {
                     if (change.isDone() || !isLeader()) {
                         return;
                     }
                     var _ =
-                            answering(fresh)
-                                    .thenAccept(answering -> {
-                                        if (answering.containsAll(fresh)) {
-                                            watchOver(change, fresh);
+                            findResponsiveVoters(addedVoters)
+                                    .thenAccept(responsiveIds -> {
+                                        if (responsiveIds.containsAll(addedVoters)) {
+                                            monitorVoterChange(change, addedVoters);
                                         } else if (!change.isDone()) {
-                                            fatal(
+                                            reportFatal(
                                                     "%s stopped responding while being promoted to voter. This node is shutting down so that another leader can take over"
-                                                            .formatted(String.join(", ", fresh)));
+                                                            .formatted(String.join(", ", addedVoters)));
                                         }
                                     });
                 });
     }
 
     /** The voters of whom a majority is needed, as far as this node's own voter knows. */
-    List<String> counted() throws IOException {
-        return voter.orElseThrow().counted();
+    List<String> voterIds() throws IOException {
+        return voter.orElseThrow().voterIds();
     }
 
     /** How a voter stands, by this node's own copy, which it must have. */
-    VoterRegister.Standing standing(String name) {
-        var answer = voter.orElseThrow().machine().queryLocally(new Query.Standing(name));
-        return as(Reply.Standing.class, answer).standing();
+    VoterTable.Registration registration(String name) {
+        var reply = voter.orElseThrow().stateMachine().queryLocally(new Query.VoterRegistration(name));
+        return expectReply(JournalReply.VoterRegistration.class, reply).registration();
     }
 
     /**
      * What keeps this node's voter from taking part, or soon will, and an operator can mend; empty:
      * nothing known.
      */
-    public Optional<String> obstacle() {
-        return voter.flatMap(VoterPeer::obstacle);
+    public Optional<String> voterProblem() {
+        return voter.flatMap(VoterPeer::problem);
     }
 
     /** Whether this entity has ever stored anything, by the word of a majority. */
-    public CompletionStage<Boolean> knows(String persistenceId) {
-        return highest(persistenceId).thenApply(newest -> newest > 0);
+    public CompletionStage<Boolean> hasEvents(String persistenceId) {
+        return highestSequenceNr(persistenceId).thenApply(sequenceNr -> sequenceNr > 0);
     }
 
     // State of this node
 
     public Health health() {
         var leader =
-                Optional.ofNullable(caller.leader()).map(RaftPeerId::toString).map(VoterIds::node);
-        return new Health(leader, isLeader(), caller.sinceQuorum());
+                Optional.ofNullable(client.leader()).map(RaftPeerId::toString).map(VoterIds::nodeName);
+        return new Health(leader, isLeader(), client.sinceQuorum());
     }
 
     /** Whether a majority answered a request of this node within the last {@code age}. */
-    public boolean quorumSeenWithin(Duration age) {
-        return caller.sinceQuorum().compareTo(age) <= 0;
+    public boolean hasQuorumContactWithin(Duration age) {
+        return client.sinceQuorum().compareTo(age) <= 0;
     }
 
     /** Whether this node's peer leads the voters, as far as it knows. */
@@ -531,9 +531,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * Voters that could lead at once: heard of a moment ago, and with what this node has. None when
      * it does not lead.
      */
-    public Set<String> readyToLead() {
-        return voter.map(VoterPeer::readyToLead).orElse(Set.of()).stream()
-                .map(VoterIds::node)
+    public Set<String> leaderCandidates() {
+        return voter.map(VoterPeer::leaderCandidates).orElse(Set.of()).stream()
+                .map(VoterIds::nodeName)
                 .collect(Collectors.toUnmodifiableSet());
     }
 
@@ -541,14 +541,14 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * Lets another voter lead instead of this node. All writes that come meanwhile wait: for a
      * moment, or when that voter does not take over, until this fails and a leader is elected anew.
      */
-    public CompletionStage<Void> leadElsewhere(String to) {
-        return leadElsewhere(to, settings.electionTimeoutMax());
+    public CompletionStage<Void> transferLeadership(String to) {
+        return transferLeadership(to, settings.electionTimeoutMax());
     }
 
-    CompletionStage<Void> leadElsewhere(String to, Duration limit) {
+    CompletionStage<Void> transferLeadership(String to, Duration timeout) {
         var peer = voter.orElseThrow();
-        var id = VoterIds.of(to, peer.readyToLead()).orElse(to);
-        return peer.leadElsewhere(RaftPeerId.valueOf(id), limit);
+        var id = VoterIds.findForNode(to, peer.leaderCandidates()).orElse(to);
+        return peer.transferLeadership(RaftPeerId.valueOf(id), timeout);
     }
 
     /** The leader's name, as far as this node knows. */
@@ -560,8 +560,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * Whether this node's voter knows a leader now. It forgets one that is gone within the time of
      * an election. A node without a vote tells whether it ever knew one.
      */
-    public boolean isLed() {
-        return copy().isPresent() ? copy().get().leader() != null : caller.leader() != null;
+    public boolean hasLeader() {
+        return activeVoter().isPresent() ? activeVoter().get().leader() != null : client.leader() != null;
     }
 
     /**
@@ -569,123 +569,123 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * it has no vote, something that it asked was answered a moment ago. A server renews its lease
      * twice a second.
      */
-    public boolean hearsQuorum() {
-        return copy().isPresent() ? isLed() : quorumSeenWithin(A_MOMENT);
+    public boolean hasQuorumContact() {
+        return activeVoter().isPresent() ? hasLeader() : hasQuorumContactWithin(RECENT_CONTACT_WINDOW);
     }
 
     /** Whether this node's copy follows the others', for all that it knows. */
     public boolean isCurrent() {
-        return hearsQuorum() && voter.filter(VoterPeer::standsStill).isEmpty();
+        return hasQuorumContact() && voter.filter(VoterPeer::isDiskStalled).isEmpty();
     }
 
     /** How long it took until a majority had stored what this node's entities decided. */
-    public DurationTally.Counted appends() {
-        return appends.counted();
+    public DurationHistogram.Snapshot appendLatency() {
+        return appendLatency.snapshot();
     }
 
     // What the Pekko plugins use
 
-    CompletionStage<Reply> append(Command.Append append) {
-        var began = TimeMark.now();
-        return tell(append)
+    CompletionStage<JournalReply> append(Command.Append append) {
+        var startNanos = TimeMark.now();
+        return submit(append)
                 .whenComplete((_, failure) -> {
                     if (failure == null) {
-                        appends.add(began.elapsed());
+                        appendLatency.add(startNanos.elapsed());
                     }
                 });
     }
 
     CompletionStage<Void> deleteTo(String persistenceId, long sequenceNr) {
-        return done(new Command.DeleteTo(persistenceId, sequenceNr));
+        return submitExpectingDone(new Command.DeleteTo(persistenceId, sequenceNr));
     }
 
     CompletionStage<Void> saveSnapshot(Command.SaveSnapshot save) {
-        return done(save);
+        return submitExpectingDone(save);
     }
 
     CompletionStage<Void> deleteSnapshots(String persistenceId, SnapshotRange range) {
-        return done(new Command.DeleteSnapshots(persistenceId, range));
+        return submitExpectingDone(new Command.DeleteSnapshots(persistenceId, range));
     }
 
-    CompletionStage<Reply> loadSnapshot(String persistenceId, SnapshotRange range) {
-        return ask(new Query.LoadSnapshot(persistenceId, range));
+    CompletionStage<JournalReply> loadSnapshot(String persistenceId, SnapshotRange range) {
+        return read(new Query.LoadSnapshot(persistenceId, range));
     }
 
     CompletionStage<List<StoredEvent>> events(Query.Events query) {
-        return ask(query).thenApply(answer -> as(Reply.Events.class, answer).events());
+        return read(query).thenApply(reply -> expectReply(JournalReply.Events.class, reply).events());
     }
 
     /** The number of the newest event that an entity has stored, by the word of a majority. */
-    public CompletionStage<Long> highest(String persistenceId) {
-        return ask(new Query.Highest(persistenceId))
-                .thenApply(answer -> as(Reply.Highest.class, answer).sequenceNr());
+    public CompletionStage<Long> highestSequenceNr(String persistenceId) {
+        return read(new Query.HighestSequenceNr(persistenceId))
+                .thenApply(reply -> expectReply(JournalReply.HighestSequenceNr.class, reply).sequenceNr());
     }
 
     /** The offset of the newest event, by the word of a majority. */
-    public CompletionStage<Long> newest() {
-        return ask(new Query.Status())
-                .thenApply(answer -> as(Reply.Status.class, answer).newestOffset());
+    public CompletionStage<Long> readNewestOffset() {
+        return read(new Query.Status())
+                .thenApply(reply -> expectReply(JournalReply.Status.class, reply).newestOffset());
     }
 
     /** Entries of the global order, from this node's own copy if it has one. */
     CompletionStage<List<HistoryEntry>> history(Query.History query) {
-        CompletableFuture<Reply> answer =
-                copy().map(peer ->
+        CompletableFuture<JournalReply> reply =
+                activeVoter().map(peer ->
                                 CompletableFuture.supplyAsync(
-                                        () -> peer.machine().queryLocally(query), caller::soon))
-                        .orElseGet(() -> ask(query));
-        return answer.thenApply(found -> as(Reply.History.class, found).entries());
+                                        () -> peer.stateMachine().queryLocally(query), client::execute))
+                        .orElseGet(() -> read(query));
+        return reply.thenApply(result -> expectReply(JournalReply.History.class, result).entries());
     }
 
     long newestOffset() {
-        return copy().map(peer -> peer.machine().newestOffset())
-                .orElseGet(() -> seen.newestOffset());
+        return activeVoter().map(peer -> peer.stateMachine().newestOffset())
+                .orElseGet(() -> lastStatus.newestOffset());
     }
 
-    Runnable onAppend(Runnable listener) {
-        return news.add(listener);
+    Runnable addAppendListener(Runnable listener) {
+        return appendNotifier.addListener(listener);
     }
 
-    private CompletableFuture<Reply> tell(Command command) {
-        return tell(UUID.randomUUID(), command);
+    private CompletableFuture<JournalReply> submit(Command command) {
+        return submit(UUID.randomUUID(), command);
     }
 
     /** All tries of one request share its id: it is applied once. */
-    CompletableFuture<Reply> tell(UUID requestId, Command command) {
-        return caller.write(CommandCodec.encode(new CommandCodec.Request(requestId, command)))
+    CompletableFuture<JournalReply> submit(UUID requestId, Command command) {
+        return client.write(CommandCodec.encode(new CommandCodec.Request(requestId, command)))
                 .thenApply(ReplyCodec::decode);
     }
 
-    private CompletableFuture<Void> done(Command command) {
-        return tell(command)
-                .thenApply(answer -> {
-                    as(Reply.Done.class, answer);
+    private CompletableFuture<Void> submitExpectingDone(Command command) {
+        return submit(command)
+                .thenApply(reply -> {
+                    expectReply(JournalReply.Done.class, reply);
                     return null;
                 });
     }
 
-    private CompletableFuture<Reply> ask(Query query) {
-        return caller.read(QueryCodec.encode(query)).thenApply(ReplyCodec::decode);
+    private CompletableFuture<JournalReply> read(Query query) {
+        return client.read(QueryCodec.encode(query)).thenApply(ReplyCodec::decode);
     }
 
-    private static <A extends Reply> A as(Class<A> expected, Reply answer) {
-        if (expected.isInstance(answer)) {
-            return expected.cast(answer);
+    private static <A extends JournalReply> A expectReply(Class<A> expected, JournalReply reply) {
+        if (expected.isInstance(reply)) {
+            return expected.cast(reply);
         }
-        throw refused(answer);
+        throw rejection(reply);
     }
 
-    static JournalException refused(Reply answer) {
-        return new JournalException.Refused("The cluster log rejected the request: " + answer);
+    static JournalException rejection(JournalReply reply) {
+        return new JournalException.Refused("The cluster log rejected the request: " + reply);
     }
 
     /** Stops this node's part. Requests under way fail; what was acknowledged is kept. */
     @Override
     public void close() {
-        ended.set(true);
-        news.close();
+        terminated.set(true);
+        appendNotifier.close();
         try {
-            caller.close();
+            client.close();
         } catch (IOException e) {
             LOG.warn("Cannot close the cluster log client", e);
         }

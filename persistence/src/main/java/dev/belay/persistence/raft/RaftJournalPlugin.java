@@ -26,7 +26,7 @@ import scala.jdk.javaapi.FutureConverters;
  * <em>fail</em> it: the entity stops and replays before it decides anything (safety.md 4).
  */
 public final class RaftJournalPlugin extends AsyncWriteJournal {
-    private static final List<String> KINDS = List.of("vm|", "server|", "cluster|");
+    private static final List<String> ENTITY_PREFIXES = List.of("vm|", "server|", "cluster|");
 
     private static final int PAGE_EVENTS = 500;
     private static final int PAGE_BYTES = 1 << 20;
@@ -39,31 +39,31 @@ public final class RaftJournalPlugin extends AsyncWriteJournal {
             Iterable<AtomicWrite> writes) {
         // The writes go one after the other: later ones of the same entity need the earlier ones'
         // numbers.
-        CompletionStage<List<Optional<Exception>>> all =
+        CompletionStage<List<Optional<Exception>>> chain =
                 CompletableFuture.completedFuture(new ArrayList<>());
         for (var write : writes) {
-            all =
-                    all.thenCompose(results ->
+            chain =
+                    chain.thenCompose(results ->
                             store(write)
                                     .thenApply(result -> {
                                         results.add(result);
                                         return results;
                                     }));
         }
-        return FutureConverters.asScala(all.thenApply(results -> results));
+        return FutureConverters.asScala(chain.thenApply(results -> results));
     }
 
     private CompletionStage<Optional<Exception>> store(AtomicWrite write) {
         Command.Append append;
         try {
-            append = append(write);
+            append = toCommand(write);
         } catch (RuntimeException | java.io.NotSerializableException e) {
             return CompletableFuture.completedFuture(Optional.of(e));
         }
-        return journal.append(append).thenApply(answer -> result(append, answer));
+        return journal.append(append).thenApply(reply -> toWriteResult(append, reply));
     }
 
-    private Command.Append append(AtomicWrite write) throws java.io.NotSerializableException {
+    private Command.Append toCommand(AtomicWrite write) throws java.io.NotSerializableException {
         var events = new ArrayList<StoredEvent>();
         var guards = new ArrayList<JournalGuard>();
         var writer = "";
@@ -72,24 +72,24 @@ public final class RaftJournalPlugin extends AsyncWriteJournal {
             if (payload(repr) instanceof GuardedEvent guarded) {
                 guards.addAll(guarded.guards());
             }
-            events.add(new StoredEvent(repr.sequenceNr(), bytes(repr)));
+            events.add(new StoredEvent(repr.sequenceNr(), serialize(repr)));
         }
         var id = write.persistenceId();
-        return new Command.Append(id, writer, isListed(id), events, guards);
+        return new Command.Append(id, writer, belongsInHistory(id), events, guards);
     }
 
     private static Object payload(PersistentRepr repr) {
         return repr.payload() instanceof Tagged tagged ? tagged.payload() : repr.payload();
     }
 
-    private byte[] bytes(PersistentRepr repr) throws java.io.NotSerializableException {
+    private byte[] serialize(PersistentRepr repr) throws java.io.NotSerializableException {
         var bytes = serialization.serialize(repr);
         if (bytes.isSuccess()) {
             return bytes.get();
         }
         var failure = bytes.failed().get();
-        if (failure instanceof java.io.NotSerializableException unknown) {
-            throw unknown;
+        if (failure instanceof java.io.NotSerializableException notSerializable) {
+            throw notSerializable;
         }
         throw new IllegalArgumentException(
                 "Cannot serialize the event: " + failure.getMessage(), failure);
@@ -98,25 +98,25 @@ public final class RaftJournalPlugin extends AsyncWriteJournal {
     /**
      * Whether this is one of Belay's own entities, and not what Pekko's sharding keeps for itself.
      */
-    static boolean isListed(String persistenceId) {
-        return KINDS.stream().anyMatch(persistenceId::startsWith);
+    static boolean belongsInHistory(String persistenceId) {
+        return ENTITY_PREFIXES.stream().anyMatch(persistenceId::startsWith);
     }
 
-    private static Optional<Exception> result(Command.Append append, Reply answer) {
-        return switch (answer) {
-            case Reply.Done() -> Optional.empty();
-            case Reply.GuardRefused(var why) ->
+    private static Optional<Exception> toWriteResult(Command.Append append, JournalReply reply) {
+        return switch (reply) {
+            case JournalReply.Done() -> Optional.empty();
+            case JournalReply.GuardRefused(var reason) ->
                     Optional.of(
-                            new JournalException.GuardRefused(append.persistenceId() + ": " + why));
-            case Reply.Malformed(var why) -> Optional.of(new JournalException.Refused(why));
-            case Reply.Conflict(var highest) ->
+                            new JournalException.GuardRefused(append.persistenceId() + ": " + reason));
+            case JournalReply.Malformed(var reason) -> Optional.of(new JournalException.Refused(reason));
+            case JournalReply.Conflict(var highestSequenceNr) ->
                     throw new JournalException.SequenceConflict(
                             "Concurrent write to %s: sequence number %d is already taken (the highest is %d)"
                                     .formatted(
                                             append.persistenceId(),
                                             append.events().getFirst().sequenceNr(),
-                                            highest));
-            default -> throw RaftJournal.refused(answer);
+                                            highestSequenceNr));
+            default -> throw RaftJournal.rejection(reply);
         };
     }
 
@@ -128,32 +128,32 @@ public final class RaftJournalPlugin extends AsyncWriteJournal {
     @Override
     public Future<Void> doAsyncReplayMessages(
             String persistenceId, long from, long to, long max, Consumer<PersistentRepr> replay) {
-        return FutureConverters.asScala(page(persistenceId, from, to, max, replay));
+        return FutureConverters.asScala(replayPages(persistenceId, from, to, max, replay));
     }
 
-    private CompletionStage<Void> page(
+    private CompletionStage<Void> replayPages(
             String persistenceId, long from, long to, long max, Consumer<PersistentRepr> replay) {
         if (max <= 0 || from > to) {
             return CompletableFuture.completedFuture(null);
         }
-        int events = (int) Math.min(max, PAGE_EVENTS);
-        return journal.events(new Query.Events(persistenceId, from, to, events, PAGE_BYTES))
-                .thenCompose(found -> {
-                    if (found.isEmpty()) {
+        int pageSize = (int) Math.min(max, PAGE_EVENTS);
+        return journal.events(new Query.Events(persistenceId, from, to, pageSize, PAGE_BYTES))
+                .thenCompose(events -> {
+                    if (events.isEmpty()) {
                         return CompletableFuture.completedFuture(null);
                     }
-                    found.forEach(event -> replay.accept(repr(event)));
-                    long next = found.getLast().sequenceNr() + 1;
-                    return page(persistenceId, next, to, max - found.size(), replay);
+                    events.forEach(event -> replay.accept(deserialize(event)));
+                    long nextSequenceNr = events.getLast().sequenceNr() + 1;
+                    return replayPages(persistenceId, nextSequenceNr, to, max - events.size(), replay);
                 });
     }
 
-    private PersistentRepr repr(StoredEvent event) {
+    private PersistentRepr deserialize(StoredEvent event) {
         return serialization.deserialize(event.bytes(), PersistentRepr.class).get();
     }
 
     @Override
     public Future<Long> doAsyncReadHighestSequenceNr(String persistenceId, long from) {
-        return FutureConverters.asScala(journal.highest(persistenceId));
+        return FutureConverters.asScala(journal.highestSequenceNr(persistenceId));
     }
 }

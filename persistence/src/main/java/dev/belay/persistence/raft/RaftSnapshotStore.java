@@ -22,19 +22,19 @@ public final class RaftSnapshotStore extends SnapshotStore {
             String persistenceId, SnapshotSelectionCriteria criteria) {
         return FutureConverters.asScala(
                 journal.loadSnapshot(persistenceId, range(criteria))
-                        .thenApply(answer ->
-                                switch (answer) {
-                                    case Reply.NoSnapshot() -> Optional.empty();
-                                    case Reply.Snapshot found ->
-                                            Optional.of(selected(persistenceId, found));
-                                    default -> throw RaftJournal.refused(answer);
+                        .thenApply(reply ->
+                                switch (reply) {
+                                    case JournalReply.NoSnapshot() -> Optional.empty();
+                                    case JournalReply.Snapshot storedSnapshot ->
+                                            Optional.of(deserialize(persistenceId, storedSnapshot));
+                                    default -> throw RaftJournal.rejection(reply);
                                 }));
     }
 
-    private SelectedSnapshot selected(String persistenceId, Reply.Snapshot found) {
-        var snapshot = serialization.deserialize(found.bytes(), Snapshot.class).get();
+    private SelectedSnapshot deserialize(String persistenceId, JournalReply.Snapshot storedSnapshot) {
+        var snapshot = serialization.deserialize(storedSnapshot.bytes(), Snapshot.class).get();
         return SelectedSnapshot.create(
-                new SnapshotMetadata(persistenceId, found.sequenceNr(), found.timestamp()),
+                new SnapshotMetadata(persistenceId, storedSnapshot.sequenceNr(), storedSnapshot.timestamp()),
                 snapshot.data());
     }
 
@@ -57,13 +57,13 @@ public final class RaftSnapshotStore extends SnapshotStore {
     @Override
     public Future<Void> doDeleteAsync(SnapshotMetadata metadata) {
         // Pekko says timestamp 0 when it means any.
-        boolean isAny = metadata.timestamp() == 0;
+        boolean anyTimestamp = metadata.timestamp() == 0;
         var range =
                 new SnapshotRange(
                         metadata.sequenceNr(),
                         metadata.sequenceNr(),
-                        isAny ? Long.MIN_VALUE : metadata.timestamp(),
-                        isAny ? Long.MAX_VALUE : metadata.timestamp());
+                        anyTimestamp ? Long.MIN_VALUE : metadata.timestamp(),
+                        anyTimestamp ? Long.MAX_VALUE : metadata.timestamp());
         return FutureConverters.asScala(journal.deleteSnapshots(metadata.persistenceId(), range));
     }
 

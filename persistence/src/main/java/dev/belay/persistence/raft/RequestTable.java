@@ -8,7 +8,7 @@ import java.util.UUID;
  * holds for refusals, too: a refused event must not be stored by its own late twin.
  */
 final class RequestTable {
-    private static final int REMEMBERED = 4096;
+    private static final int MAX_REQUESTS = 4096;
 
     private final JournalStore store;
 
@@ -16,16 +16,16 @@ final class RequestTable {
         this.store = store;
     }
 
-    Optional<byte[]> answer(UUID request) {
-        return Optional.ofNullable(store.map(Table.REQUESTS).get(request.toString()));
+    Optional<byte[]> findReply(UUID requestId) {
+        return Optional.ofNullable(store.map(Table.REQUESTS).get(requestId.toString()));
     }
 
-    void remember(long index, UUID request, byte[] answer) {
+    void put(long index, UUID requestId, byte[] reply) {
         var requests = store.map(Table.REQUESTS);
         var order = store.map(Table.REQUEST_ORDER);
-        requests.put(request.toString(), answer);
-        order.put(Table.key(index), new WireWriter().uuid(request).toBytes());
-        if (order.sizeAsLong() > REMEMBERED) {
+        requests.put(requestId.toString(), reply);
+        order.put(Table.key(index), new WireWriter().uuid(requestId).toBytes());
+        if (order.sizeAsLong() > MAX_REQUESTS) {
             var oldest = order.remove(order.firstKey());
             if (oldest != null) {
                 requests.remove(new WireReader(oldest).uuid().toString());

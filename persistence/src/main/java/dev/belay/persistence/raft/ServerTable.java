@@ -4,7 +4,7 @@ import dev.belay.cluster.LeaseAuthority.Verdict;
 import dev.belay.model.Incarnation;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.JournalGuard.Admits;
-import dev.belay.model.JournalGuard.Doubts;
+import dev.belay.model.JournalGuard.Suspects;
 import dev.belay.model.JournalGuard.Fences;
 import dev.belay.model.JournalGuard.Grants;
 import dev.belay.model.JournalGuard.Trusts;
@@ -22,26 +22,26 @@ final class ServerTable {
     }
 
     /**
-     * @param doubted 0: none
+     * @param suspectIncarnation 0: none
      */
-    private record Server(long admitted, long fencedUpTo, long doubted) {
+    private record Server(long admittedIncarnation, long fencedUpTo, long suspectIncarnation) {
         boolean isFenced(long incarnation) {
             return incarnation <= fencedUpTo;
         }
 
-        boolean isDoubted(long incarnation) {
-            return incarnation == doubted;
+        boolean isSuspect(long incarnation) {
+            return incarnation == suspectIncarnation;
         }
     }
 
     /** What guards that hold would change, or why one of them does not hold. */
     sealed interface Outcome {
-        record Hold(Map<String, byte[]> changes) implements Outcome {}
+        record Accepted(Map<String, byte[]> changes) implements Outcome {}
 
-        record Refuse(String why) implements Outcome {}
+        record Refused(String reason) implements Outcome {}
     }
 
-    private static Server server(Optional<byte[]> row) {
+    private static Server decode(Optional<byte[]> row) {
         if (row.isEmpty()) {
             return new Server(0, 0, 0);
         }
@@ -55,84 +55,84 @@ final class ServerTable {
         for (var guard : guards) {
             var name = guard.server().value();
             var row = Optional.ofNullable(changes.get(name)).or(() -> row(name));
-            var server = server(row);
-            var refusal = refusal(guard, server);
+            var server = decode(row);
+            var refusal = findRefusal(guard, server);
             if (refusal.isPresent()) {
-                return new Outcome.Refuse(guard.wireText() + " does not hold: " + name + refusal.get());
+                return new Outcome.Refused(guard.wireText() + " does not hold: " + name + refusal.get());
             }
-            changes.put(name, toBytes(after(guard, server)));
+            changes.put(name, toBytes(applyGuard(guard, server)));
         }
-        return new Outcome.Hold(changes);
+        return new Outcome.Accepted(changes);
     }
 
     private Optional<byte[]> row(String name) {
         return Optional.ofNullable(store.map(Table.SERVERS).get(name));
     }
 
-    void put(Outcome.Hold outcome) {
+    void put(Outcome.Accepted outcome) {
         outcome.changes().forEach(store.map(Table.SERVERS)::put);
     }
 
-    private static Optional<String> refusal(JournalGuard guard, Server server) {
+    private static Optional<String> findRefusal(JournalGuard guard, Server server) {
         return switch (guard) {
-            case Grants(var _, var incarnation) when server.isDoubted(incarnation.value()) ->
-                    notServing(server, incarnation).or(() -> Optional.of(" is doubted"));
-            case Grants(var _, var incarnation) -> notServing(server, incarnation);
-            case Doubts(var _, var incarnation) -> notServing(server, incarnation);
-            case Trusts(var _, var incarnation) -> notServing(server, incarnation);
+            case Grants(var _, var incarnation) when server.isSuspect(incarnation.value()) ->
+                    refusalIfNotCurrent(server, incarnation).or(() -> Optional.of(" is doubted"));
+            case Grants(var _, var incarnation) -> refusalIfNotCurrent(server, incarnation);
+            case Suspects(var _, var incarnation) -> refusalIfNotCurrent(server, incarnation);
+            case Trusts(var _, var incarnation) -> refusalIfNotCurrent(server, incarnation);
             case Admits(var _, var incarnation) when server.isFenced(incarnation.value()) ->
                     Optional.of(" is fenced up to #" + server.fencedUpTo());
-            case Admits(var _, var incarnation) when incarnation.value() <= server.admitted() ->
-                    Optional.of(newest(server));
+            case Admits(var _, var incarnation) when incarnation.value() <= server.admittedIncarnation() ->
+                    Optional.of(describeAdmitted(server));
             case Admits _ -> Optional.empty();
             case Fences _ -> Optional.empty();
         };
     }
 
-    private static Optional<String> notServing(Server server, Incarnation incarnation) {
+    private static Optional<String> refusalIfNotCurrent(Server server, Incarnation incarnation) {
         if (server.isFenced(incarnation.value())) {
             return Optional.of(" is fenced up to #" + server.fencedUpTo());
         }
-        return incarnation.value() == server.admitted()
+        return incarnation.value() == server.admittedIncarnation()
                 ? Optional.empty()
-                : Optional.of(newest(server));
+                : Optional.of(describeAdmitted(server));
     }
 
-    private static String newest(Server server) {
-        return server.admitted() == 0
+    private static String describeAdmitted(Server server) {
+        return server.admittedIncarnation() == 0
                 ? " was never admitted"
-                : "'s newest admitted incarnation is #" + server.admitted();
+                : "'s newest admitted incarnation is #" + server.admittedIncarnation();
     }
 
-    private static Server after(JournalGuard guard, Server server) {
+    private static Server applyGuard(JournalGuard guard, Server server) {
         return switch (guard) {
             case Grants _ -> server;
             case Admits(var _, var incarnation) ->
-                    new Server(incarnation.value(), server.fencedUpTo(), server.doubted());
+                    new Server(incarnation.value(), server.fencedUpTo(), server.suspectIncarnation());
             case Fences(var _, var incarnation) ->
                     new Server(
-                            server.admitted(),
+                            server.admittedIncarnation(),
                             Math.max(server.fencedUpTo(), incarnation.value()),
-                            server.doubted());
-            case Doubts(var _, var incarnation) ->
-                    new Server(server.admitted(), server.fencedUpTo(), incarnation.value());
-            case Trusts _ -> new Server(server.admitted(), server.fencedUpTo(), 0);
+                            server.suspectIncarnation());
+            case Suspects(var _, var incarnation) ->
+                    new Server(server.admittedIncarnation(), server.fencedUpTo(), incarnation.value());
+            case Trusts _ -> new Server(server.admittedIncarnation(), server.fencedUpTo(), 0);
         };
     }
 
     private static byte[] toBytes(Server server) {
-        var row = new WireWriter().i64(server.admitted()).i64(server.fencedUpTo());
-        return (server.doubted() == 0 ? row : row.i64(server.doubted())).toBytes();
+        var row = new WireWriter().i64(server.admittedIncarnation()).i64(server.fencedUpTo());
+        return (server.suspectIncarnation() == 0 ? row : row.i64(server.suspectIncarnation())).toBytes();
     }
 
     Verdict renew(String name, long incarnation) {
-        var server = server(row(name));
-        if (server.isFenced(incarnation) || incarnation < server.admitted()) {
+        var server = decode(row(name));
+        if (server.isFenced(incarnation) || incarnation < server.admittedIncarnation()) {
             return incarnation <= 0 ? Verdict.UNKNOWN : Verdict.FENCED;
         }
-        if (incarnation != server.admitted() || incarnation <= 0) {
+        if (incarnation != server.admittedIncarnation() || incarnation <= 0) {
             return Verdict.UNKNOWN;
         }
-        return server.isDoubted(incarnation) ? Verdict.DOUBTED : Verdict.GRANTED;
+        return server.isSuspect(incarnation) ? Verdict.DOUBTED : Verdict.GRANTED;
     }
 }

@@ -25,39 +25,39 @@ import org.slf4j.LoggerFactory;
 final class SnapshotExport implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotExport.class);
 
-    private static final String PART = ".part";
-    private static final Duration PAUSE_AFTER_FAILURE = Duration.ofSeconds(30);
+    private static final String PARTIAL_SUFFIX = ".part";
+    private static final Duration RETRY_DELAY_NANOS = Duration.ofSeconds(30);
 
     private final SimpleStateMachineStorage snapshots;
     private final ExecutorService worker =
             Executors.newSingleThreadExecutor(
                     Thread.ofPlatform().name("journal-snapshot").daemon().factory());
-    private final Consumer<MVStoreException> onDamage;
+    private final Consumer<MVStoreException> onCorruption;
     private boolean running;
-    private TimeMark notBefore = TimeMark.now();
-    private @Nullable SingleFileSnapshotInfo finished;
+    private TimeMark nextAttemptNanos = TimeMark.now();
+    private @Nullable SingleFileSnapshotInfo finishedSnapshot;
 
-    SnapshotExport(SimpleStateMachineStorage snapshots, Consumer<MVStoreException> onDamage) {
+    SnapshotExport(SimpleStateMachineStorage snapshots, Consumer<MVStoreException> onCorruption) {
         this.snapshots = snapshots;
-        this.onDamage = onDamage;
+        this.onCorruption = onCorruption;
     }
 
     synchronized boolean isIdle() {
-        return !running && notBefore.hasPassed();
+        return !running && nextAttemptNanos.hasPassed();
     }
 
     /** Begins to write a snapshot of {@code view}, which is closed afterwards. */
-    synchronized void start(JournalStore.View view, TermIndex at) {
+    synchronized void start(JournalStore.View view, TermIndex termIndex) {
         running = true;
-        worker.execute(() -> run(view, at));
+        worker.execute(() -> run(view, termIndex));
     }
 
     /**
      * The Raft index of a snapshot that became whole since the last call; it counts from now on.
      */
     synchronized Optional<Long> takeFinished() {
-        var info = finished;
-        finished = null;
+        var info = finishedSnapshot;
+        finishedSnapshot = null;
         // A snapshot installed meanwhile may be newer, and has taken the folder with it.
         if (info == null || !Files.exists(info.getFile().getPath())) {
             return Optional.empty();
@@ -66,50 +66,50 @@ final class SnapshotExport implements AutoCloseable {
         return Optional.of(info.getIndex());
     }
 
-    private void run(JournalStore.View view, TermIndex at) {
-        Optional<SingleFileSnapshotInfo> written = Optional.empty();
+    private void run(JournalStore.View view, TermIndex termIndex) {
+        Optional<SingleFileSnapshotInfo> snapshot = Optional.empty();
         try (view) {
-            written = Optional.of(write(view, at));
+            snapshot = Optional.of(write(view, termIndex));
         } catch (MVStoreException e) {
-            onDamage.accept(e);
+            onCorruption.accept(e);
         } catch (IOException | RuntimeException e) {
-            LOG.warn("Snapshot at {} failed; keeping the Raft log", at, e);
+            LOG.warn("Snapshot at {} failed; keeping the Raft log", termIndex, e);
         }
         synchronized (this) {
-            finished = written.orElse(null);
+            finishedSnapshot = snapshot.orElse(null);
             running = false;
             // A full disk is not helped by trying with each entry.
-            notBefore = TimeMark.after(written.isPresent() ? Duration.ZERO : PAUSE_AFTER_FAILURE);
+            nextAttemptNanos = TimeMark.after(snapshot.isPresent() ? Duration.ZERO : RETRY_DELAY_NANOS);
         }
     }
 
-    private SingleFileSnapshotInfo write(JournalStore.View view, TermIndex at) throws IOException {
-        var target = snapshots.getSnapshotFile(at.getTerm(), at.getIndex());
-        var part = Path.of(target.getPath() + PART);
-        deleteParts(part.resolveSibling("."));
+    private SingleFileSnapshotInfo write(JournalStore.View view, TermIndex termIndex) throws IOException {
+        var target = snapshots.getSnapshotFile(termIndex.getTerm(), termIndex.getIndex());
+        var partialFile = Path.of(target.getPath() + PARTIAL_SUFFIX);
+        deletePartialFiles(partialFile.resolveSibling("."));
         try {
-            SnapshotFile.write(view, part);
+            SnapshotFile.write(view, partialFile);
             // The sum first: a crash must not leave a snapshot that Ratis would use without one.
-            var digest = MD5FileUtil.computeMd5ForFile(part.toFile());
+            var digest = MD5FileUtil.computeMd5ForFile(partialFile.toFile());
             MD5FileUtil.saveMD5File(target, digest);
             Files.move(
-                    part,
+                    partialFile,
                     target.toPath(),
                     StandardCopyOption.ATOMIC_MOVE,
                     StandardCopyOption.REPLACE_EXISTING);
-            return new SingleFileSnapshotInfo(new FileInfo(target.toPath(), digest), at);
+            return new SingleFileSnapshotInfo(new FileInfo(target.toPath(), digest), termIndex);
         } catch (IOException | RuntimeException e) {
             // A disk that is full must not be left fuller.
-            Files.deleteIfExists(part);
+            Files.deleteIfExists(partialFile);
             throw e;
         }
     }
 
     /** Deletes what crashes left. Nobody else writes such files. */
-    private static void deleteParts(Path folder) throws IOException {
-        try (var parts = Files.newDirectoryStream(folder, "*" + PART)) {
-            for (var part : parts) {
-                Files.delete(part);
+    private static void deletePartialFiles(Path directory) throws IOException {
+        try (var partialFiles = Files.newDirectoryStream(directory, "*" + PARTIAL_SUFFIX)) {
+            for (var partialFile : partialFiles) {
+                Files.delete(partialFile);
             }
         }
     }

@@ -27,7 +27,7 @@ final class SnapshotFile {
             out.writeInt(MAGIC);
             out.writeInt(Table.values().length);
             for (var table : Table.values()) {
-                out.writeUTF(table.title());
+                out.writeUTF(table.mapName());
                 var rows = view.entries(table);
                 while (rows.hasNext()) {
                     var row = rows.next();
@@ -45,17 +45,17 @@ final class SnapshotFile {
 
     /** Makes {@code store} anew from a snapshot file; a crash on the way leaves the old one. */
     static void restore(Path snapshot, Path store) throws IOException {
-        var fresh = store.resolveSibling(store.getFileName() + ".new");
-        Files.deleteIfExists(fresh);
+        var newStore = store.resolveSibling(store.getFileName() + ".new");
+        Files.deleteIfExists(newStore);
         try (var in =
                         new DataInputStream(
                                 new BufferedInputStream(Files.newInputStream(snapshot), 1 << 16));
-                var target = JournalStore.open(fresh)) {
+                var target = JournalStore.open(newStore)) {
             read(in, target);
             target.sync();
         }
         Files.move(
-                fresh, store, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+                newStore, store, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
     }
 
     private static void read(DataInputStream in, JournalStore target) throws IOException {
@@ -64,7 +64,7 @@ final class SnapshotFile {
             throw new IOException("Not a cluster log snapshot: the file starts with " + magic);
         }
         for (int tables = in.readInt(); tables > 0; tables--) {
-            var table = table(in.readUTF());
+            var table = findTable(in.readUTF());
             for (int rows = 1; in.readBoolean(); rows++) {
                 var key = in.readUTF();
                 var value = in.readNBytes(in.readInt());
@@ -76,12 +76,12 @@ final class SnapshotFile {
         }
     }
 
-    private static Table table(String title) throws IOException {
+    private static Table findTable(String mapName) throws IOException {
         for (var table : Table.values()) {
-            if (table.title().equals(title)) {
+            if (table.mapName().equals(mapName)) {
                 return table;
             }
         }
-        throw new IOException("This version of Belay does not support table '" + title + "'");
+        throw new IOException("This version of Belay does not support table '" + mapName + "'");
     }
 }

@@ -16,21 +16,21 @@ enum Table {
     SERVERS("servers"),
     /** node → its process in the formation of the cluster. */
     FORMATION("formation"),
-    /** voter → how it stands, see {@link VoterRegister}. */
+    /** voter → how it stands, see {@link VoterTable}. */
     VOTERS("voters"),
     /** request id → its answer. */
     REQUESTS("requests"),
     /** Raft index → request id; the oldest are forgotten first. */
     REQUEST_ORDER("request-order");
 
-    private final String title;
+    private final String mapName;
 
-    Table(String title) {
-        this.title = title;
+    Table(String mapName) {
+        this.mapName = mapName;
     }
 
-    String title() {
-        return title;
+    String mapName() {
+        return mapName;
     }
 
     /** Numbers in keys sort as text when they have one width. Never negative. */
@@ -42,7 +42,7 @@ enum Table {
         return "0".repeat(16 - digits.length()) + digits;
     }
 
-    static long number(String key) {
+    static long parseKey(String key) {
         return Long.parseLong(key, 16);
     }
 
@@ -52,6 +52,6 @@ enum Table {
     }
 
     static long sequenceNr(String key) {
-        return number(key.substring(key.length() - 16));
+        return parseKey(key.substring(key.length() - 16));
     }
 }

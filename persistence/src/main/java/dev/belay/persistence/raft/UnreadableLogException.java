@@ -13,7 +13,7 @@ final class UnreadableLogException extends IOException {
     UnreadableLogException(JournalSettings settings, Throwable cause) {
         super(
                 "Cannot read the cluster log of voter %1$s in %2$s (%3$s). Power may have failed during a write. This node cannot vote with an incomplete log; the other voters keep running. Move the directory aside (do not delete it), run 'belay server readmit %1$s' against another node, and start this node again."
-                        .formatted(settings.node(), settings.folder(), cause.getMessage()),
+                        .formatted(settings.node(), settings.directory(), cause.getMessage()),
                 cause);
     }
 

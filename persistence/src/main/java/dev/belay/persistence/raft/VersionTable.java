@@ -4,7 +4,7 @@ import dev.belay.cluster.ClusterVersion;
 
 /** The cluster's version. It has no table of its own, as older voters would not know that. */
 final class VersionTable {
-    private static final String VERSION = "cluster-version";
+    private static final String VERSION_KEY = "cluster-version";
 
     private final JournalStore store;
 
@@ -13,22 +13,22 @@ final class VersionTable {
     }
 
     int version() {
-        return Math.max(ClusterVersion.FIRST, (int) store.number(VERSION));
+        return Math.max(ClusterVersion.FIRST, (int) store.counter(VERSION_KEY));
     }
 
     /** Takes one step at most, and none back: asked again, it changes nothing. */
-    Reply raise(int to) {
-        if (to > ClusterVersion.NEWEST) {
-            throw new UnknownCommandException("cluster version " + to);
+    JournalReply upgrade(int newVersion) {
+        if (newVersion > ClusterVersion.NEWEST) {
+            throw new UnknownCommandException("cluster version " + newVersion);
         }
-        if (to > version() + 1) {
-            return new Reply.GuardRefused(
+        if (newVersion > version() + 1) {
+            return new JournalReply.GuardRefused(
                     "the cluster has version %d, so %d is not the next one"
-                            .formatted(version(), to));
+                            .formatted(version(), newVersion));
         }
-        if (to > version()) {
-            store.setNumber(VERSION, to);
+        if (newVersion > version()) {
+            store.setCounter(VERSION_KEY, newVersion);
         }
-        return new Reply.Done();
+        return new JournalReply.Done();
     }
 }

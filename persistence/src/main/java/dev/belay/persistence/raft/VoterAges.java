@@ -17,46 +17,46 @@ import java.util.TreeMap;
 final class VoterAges {
     private final Path file;
     private final Map<String, Long> ages = new TreeMap<>();
-    private boolean isRead;
+    private boolean isLoaded;
 
     VoterAges(Path file) {
         this.file = file;
     }
 
     /** A voter's age; 0 where none was noted, as in a folder of an earlier version. */
-    synchronized long of(String voter) throws IOException {
-        return read().getOrDefault(voter, 0L);
+    synchronized long get(String voter) throws IOException {
+        return load().getOrDefault(voter, 0L);
     }
 
     /** Notes that a voter is at least that old. It is on the disk when this returns. */
-    synchronized void note(String voter, long age) throws IOException {
-        if (age <= of(voter)) {
+    synchronized void advanceTo(String voter, long age) throws IOException {
+        if (age <= get(voter)) {
             return;
         }
-        var next = new TreeMap<>(ages);
-        next.put(voter, age);
+        var updatedAges = new TreeMap<>(ages);
+        updatedAges.put(voter, age);
         DurableFile.write(
                 file,
-                next.entrySet().stream()
-                        .map(known -> known.getKey() + " " + known.getValue() + "\n")
+                updatedAges.entrySet().stream()
+                        .map(entry -> entry.getKey() + " " + entry.getValue() + "\n")
                         .collect(joining()));
         ages.put(voter, age);
     }
 
-    private Map<String, Long> read() throws IOException {
-        if (!isRead && Files.exists(file)) {
+    private Map<String, Long> load() throws IOException {
+        if (!isLoaded && Files.exists(file)) {
             for (var line : Files.readAllLines(file)) {
-                read(line);
+                parseLine(line);
             }
         }
-        isRead = true;
+        isLoaded = true;
         return ages;
     }
 
-    private void read(String line) throws IOException {
-        int blank = line.lastIndexOf(' ');
+    private void parseLine(String line) throws IOException {
+        int separatorIndex = line.lastIndexOf(' ');
         try {
-            ages.put(line.substring(0, blank), Long.parseLong(line.substring(blank + 1)));
+            ages.put(line.substring(0, separatorIndex), Long.parseLong(line.substring(separatorIndex + 1)));
         } catch (IndexOutOfBoundsException | NumberFormatException e) {
             throw new IOException(
                     "Invalid line in %s: '%s' (expected a voter and its age counter)"

@@ -9,18 +9,18 @@ import java.util.Optional;
  * its data must not be taken for the one that had it.
  */
 final class VoterIds {
-    private static final char NUMBER = '.';
+    private static final char SUFFIX_SEPARATOR = '.';
 
     private VoterIds() {}
 
     /** The name of the node that has this vote. */
-    static String node(String id) {
-        int end = id.indexOf(NUMBER);
+    static String nodeName(String id) {
+        int end = id.indexOf(SUFFIX_SEPARATOR);
         return end < 0 ? id : id.substring(0, end);
     }
 
     /** A node's vote among these; empty: it has none. */
-    static Optional<String> of(String node, Collection<String> ids) {
-        return ids.stream().filter(id -> node(id).equals(node)).findFirst();
+    static Optional<String> findForNode(String node, Collection<String> ids) {
+        return ids.stream().filter(id -> nodeName(id).equals(node)).findFirst();
     }
 }

@@ -23,22 +23,22 @@ import org.jspecify.annotations.Nullable;
 /** This node's Raft peer: log, elections, and the state machine. */
 final class VoterPeer implements AutoCloseable {
     private final JournalSettings settings;
-    private final VoterFolder folder;
-    private final JournalRoom room;
-    private final VoterVoice voice = new VoterVoice();
-    private final JournalStateMachine machine;
+    private final VoterDirectory directory;
+    private final JournalDiskSpace diskSpace;
+    private final VotingPermit votingPermit = new VotingPermit();
+    private final JournalStateMachine stateMachine;
     private volatile @Nullable RaftServer server;
-    private volatile @Nullable VoterWatchdog watchdog;
-    private volatile @Nullable RaftProperties late;
-    private volatile boolean takesPart;
+    private volatile @Nullable VoterMonitor monitor;
+    private volatile @Nullable RaftProperties delayedElectionProperties;
+    private volatile boolean hasJoinedGroup;
     private boolean isClosed;
 
     private VoterPeer(
-            JournalSettings settings, VoterFolder folder, JournalStateMachine.Listener listener) {
+            JournalSettings settings, VoterDirectory directory, JournalStateMachine.Listener listener) {
         this.settings = settings;
-        this.folder = folder;
-        room = new JournalRoom(settings.folder());
-        machine = new JournalStateMachine(folder, voice, settings, listener);
+        this.directory = directory;
+        diskSpace = new JournalDiskSpace(settings.directory());
+        stateMachine = new JournalStateMachine(directory, votingPermit, settings, listener);
     }
 
     /**
@@ -50,9 +50,9 @@ final class VoterPeer implements AutoCloseable {
         // Ratis would end the JVM for a port in use or a broken log. We tell our owner instead.
         ExitUtils.disableSystemExit();
         ExitUtils.setTerminateOnUncaughtException(false);
-        checkFree(address(settings));
-        var peer = new VoterPeer(settings, new VoterFolder(settings.folder()), listener);
-        if (peer.room.lackToStart().isEmpty()) {
+        checkPortFree(address(settings));
+        var peer = new VoterPeer(settings, new VoterDirectory(settings.directory()), listener);
+        if (peer.diskSpace.startupProblem().isEmpty()) {
             peer.open();
         }
         return peer;
@@ -62,74 +62,74 @@ final class VoterPeer implements AutoCloseable {
         return server != null;
     }
 
-    JournalRoom room() {
-        return room;
+    JournalDiskSpace diskSpace() {
+        return diskSpace;
     }
 
     /**
      * Listens under the address that the settings give this node, and joins the group if it has a
-     * log of it. With an empty folder it waits for {@link #begin}, and tells all who ask that it
+     * log of it. With an empty folder it waits for {@link #joinWithEmptyLog}, and tells all who ask that it
      * knows of no group.
      */
     synchronized void open() throws IOException {
         if (isClosed) {
             return;
         }
-        JournalDisk.check(settings.folder());
-        folder.takeOver();
-        if (settings.isChanging()) {
-            folder.belongTo(settings.node());
+        JournalDiskLatency.warnIfSlow(settings.directory());
+        directory.migrateLegacyLog();
+        if (settings.hasDynamicVoters()) {
+            directory.assignTo(settings.node());
         }
-        folder.clear();
+        directory.deleteLeftovers();
         syncLog();
         var address = address(settings);
-        var properties = RatisConfig.server(settings, address.getHost(), address.getPort());
-        if (folder.wasNotCounted()) {
-            RatisConfig.standLate(properties);
-            late = properties;
+        var properties = RatisConfig.serverProperties(settings, address.getHost(), address.getPort());
+        if (directory.consumeRemovedMarker()) {
+            RatisConfig.delayFirstElection(properties);
+            delayedElectionProperties = properties;
         }
         var builder =
                 RaftServer.newBuilder()
                         .setServerId(RaftPeerId.valueOf(settings.node()))
                         .setProperties(properties)
-                        .setParameters(VoterRpc.parameters(voice))
-                        .setStateMachine(machine);
-        boolean hasLog = folder.hasLog();
+                        .setParameters(VoterRpc.parameters(votingPermit))
+                        .setStateMachine(stateMachine);
+        boolean hasLog = directory.hasLog();
         if (hasLog) {
-            builder.setGroup(group(folder.beginsAnew()))
+            builder.setGroup(group(directory.isResyncing()))
                     .setOption(RaftStorage.StartupOption.RECOVER);
         }
-        var built = builder.build();
+        var newServer = builder.build();
         try {
-            built.start();
+            newServer.start();
         } catch (IOException | RuntimeException e) {
-            built.close();
-            var unreadable = UnreadableLogException.of(settings, e);
-            if (unreadable.isPresent() && room.told(e).isEmpty()) {
-                throw unreadable.get();
+            newServer.close();
+            var unreadableLog = UnreadableLogException.of(settings, e);
+            if (unreadableLog.isPresent() && diskSpace.diskFullMessage(e).isEmpty()) {
+                throw unreadableLog.get();
             }
             throw e;
         }
-        watchdog = new VoterWatchdog(settings, room, built);
-        server = built;
-        takesPart = hasLog;
-        if (hasLog && settings.isChanging() && isInConfiguration(built)) {
+        monitor = new VoterMonitor(settings, diskSpace, newServer);
+        server = newServer;
+        hasJoinedGroup = hasLog;
+        if (hasLog && settings.hasDynamicVoters() && isInConfiguration(newServer)) {
             // It was counted, and may have ended before it noticed.
-            folder.forgetThatItBeganAnew();
+            directory.clearResyncMarker();
         }
     }
 
-    private boolean isInConfiguration(RaftServer built) throws IOException {
-        return Electorate.of(built.getDivision(RatisConfig.GROUP).getRaftConf())
-                .all()
+    private boolean isInConfiguration(RaftServer newServer) throws IOException {
+        return VoterConfiguration.of(newServer.getDivision(RatisConfig.GROUP).getRaftConf())
+                .allVoterIds()
                 .contains(settings.node());
     }
 
     private void syncLog() throws IOException {
         try {
-            SyncedFiles.end(folder.log());
+            RaftFileSync.syncOpenSegments(directory.logDirectory());
         } catch (IOException e) {
-            if (room.told(e).isPresent()) {
+            if (diskSpace.diskFullMessage(e).isPresent()) {
                 throw e;
             }
             throw new UnreadableLogException(settings, e);
@@ -137,23 +137,23 @@ final class VoterPeer implements AutoCloseable {
     }
 
     private RaftServer server() throws IOException {
-        var open = server;
-        if (open == null) {
+        var openServer = server;
+        if (openServer == null) {
             throw new IOException("The Raft peer is not open yet");
         }
-        return open;
+        return openServer;
     }
 
     /** A voter that begins anew is in nobody's majority, and votes for nobody, until it is told. */
-    private RaftGroup group(boolean anew) {
-        if (anew) {
+    private RaftGroup group(boolean resync) {
+        if (resync) {
             return RaftGroup.valueOf(RatisConfig.GROUP);
         }
-        return settings.beginning() == JournalSettings.Beginning.FOUNDS
+        return settings.bootstrapMode() == JournalSettings.BootstrapMode.CREATE
                 ? RaftGroup.valueOf(
                         RatisConfig.GROUP,
                         RatisConfig.peers(
-                                Electorate.of(
+                                VoterConfiguration.of(
                                         Map.of(
                                                 settings.node(),
                                                 String.valueOf(
@@ -164,82 +164,82 @@ final class VoterPeer implements AutoCloseable {
     /**
      * Joins the group with an empty log.
      *
-     * @param anew whether it took part before: then the leader must count it first
+     * @param resync whether it took part before: then the leader must count it first
      */
-    void begin(boolean anew) throws IOException {
-        if (anew) {
+    void joinWithEmptyLog(boolean resync) throws IOException {
+        if (resync) {
             // This is noted before there is a log: a start with a log and without this would vote.
-            folder.rememberThatItBeginsAnew();
+            directory.markResyncing();
         }
-        var open = server();
+        var openServer = server();
         var reply =
-                open.groupManagement(
+                openServer.groupManagement(
                         GroupManagementRequest.newAdd(
-                                ClientId.randomId(), open.getId(), 0, group(anew), true));
+                                ClientId.randomId(), openServer.getId(), 0, group(resync), true));
         if (!reply.isSuccess()) {
             throw new IOException("Ratis refused to create the Raft group", reply.getException());
         }
-        voice.give();
-        takesPart = true;
+        votingPermit.grant();
+        hasJoinedGroup = true;
     }
 
     /** Lets a start that is cut short after this begin anew again. */
-    void rememberThatItBeginsAnew() throws IOException {
-        folder.rememberThatItBeginsAnew();
+    void markResyncing() throws IOException {
+        directory.markResyncing();
     }
 
     /** Lets this voter take part with the log that it has: it forgot nothing. */
-    void speak() {
-        voice.give();
+    void enableVoting() {
+        votingPermit.grant();
     }
 
     /**
      * Keeps this voter from taking part, now and after its next start: its folder was set back.
      * What it knows no longer counts.
      */
-    void keepSilent() throws IOException {
-        voice.take();
-        folder.rememberThatItWasSetBack();
+    void disableVotingAfterRollback() throws IOException {
+        votingPermit.revoke();
+        directory.markRolledBack();
     }
 
     /** Whether this voter has a log and does not know yet whether that is all it ever stored. */
-    boolean isUnsure() {
-        return takesPart && !voice.isGiven();
+    boolean isLogUnverified() {
+        return hasJoinedGroup && !votingPermit.isGranted();
     }
 
     /** Whether this voter was found to be set back, and the others still count it. */
-    boolean wasSetBack() {
-        return folder.wasSetBack();
+    boolean wasRolledBack() {
+        return directory.wasRolledBack();
     }
 
     /** Lets the next start begin with nothing. The others must have let this voter go. */
-    void giveUpLog() throws IOException {
-        folder.giveUpLog();
+    void markLogObsolete() throws IOException {
+        directory.markLogObsolete();
     }
 
     VoterAges ages() {
-        return folder.ages();
+        return directory.ages();
     }
 
     /** Whether this voter began with nothing, and is not counted yet. */
-    boolean beginsAnew() {
-        return folder.beginsAnew();
+    boolean isResyncing() {
+        return directory.isResyncing();
     }
 
     /** Whether this peer has joined the group. */
-    boolean takesPart() {
-        return takesPart;
+    boolean hasJoinedGroup() {
+        return hasJoinedGroup;
     }
 
     /** Notes that the leader counts this voter: from now on it starts as others do. */
-    void isCounted() throws IOException {
-        var properties = late;
+    void onMembershipConfirmed() throws IOException {
+        var properties = delayedElectionProperties;
         if (properties != null) {
             // Ratis reads these again each time, for as long as there was no election.
-            RatisConfig.standInTime(properties, settings);
-            late = null;
+            RatisConfig.useNormalFirstElection(properties, settings);
+            delayedElectionProperties = null;
         }
-        folder.forgetThatItBeganAnew();
+        directory.clearResyncMarker();
     }
 
     private static URI address(JournalSettings settings) {
@@ -253,7 +253,7 @@ final class VoterPeer implements AutoCloseable {
         return address;
     }
 
-    private static void checkFree(URI address) throws IOException {
+    private static void checkPortFree(URI address) throws IOException {
         var host = InetAddress.getByName(address.getHost());
         try (var socket = new ServerSocket()) {
             socket.setReuseAddress(true);
@@ -266,8 +266,8 @@ final class VoterPeer implements AutoCloseable {
         }
     }
 
-    JournalStateMachine machine() {
-        return machine;
+    JournalStateMachine stateMachine() {
+        return stateMachine;
     }
 
     boolean isLeader() {
@@ -287,38 +287,38 @@ final class VoterPeer implements AutoCloseable {
     }
 
     /** Whom this voter knows to vote. */
-    Electorate electorate() throws IOException {
-        return Electorate.of(server().getDivision(RatisConfig.GROUP).getRaftConf());
+    VoterConfiguration configuration() throws IOException {
+        return VoterConfiguration.of(server().getDivision(RatisConfig.GROUP).getRaftConf());
     }
 
     /** The voters of whom a majority is needed, as far as this one knows. */
-    List<String> counted() throws IOException {
-        return counted(server().getDivision(RatisConfig.GROUP));
+    List<String> voterIds() throws IOException {
+        return voterIds(server().getDivision(RatisConfig.GROUP));
     }
 
     /**
      * The counted voters of a division. While they change, a majority of the former ones is needed,
      * too, so those that are new do not help.
      */
-    static List<String> counted(RaftServer.Division division) {
+    static List<String> voterIds(RaftServer.Division division) {
         var config = division.getRaftConf();
-        var former = config.getPreviousPeers();
+        var previousPeers = config.getPreviousPeers();
         return config.getCurrentPeers().stream()
-                .filter(peer -> former.isEmpty() || former.contains(peer))
+                .filter(peer -> previousPeers.isEmpty() || previousPeers.contains(peer))
                 .map(peer -> peer.getId().toString())
                 .toList();
     }
 
     /** The voters that answered a moment ago, and have stored what was committed before that. */
-    Set<String> readyToLead() {
-        var watching = watchdog;
-        return watching == null ? Set.of() : watching.readyToLead();
+    Set<String> leaderCandidates() {
+        var currentMonitor = monitor;
+        return currentMonitor == null ? Set.of() : currentMonitor.leaderCandidates();
     }
 
-    /** See {@link LeaderHandOver}. */
-    CompletableFuture<Void> leadElsewhere(RaftPeerId to, Duration limit) {
+    /** See {@link LeadershipTransfer}. */
+    CompletableFuture<Void> transferLeadership(RaftPeerId to, Duration timeout) {
         try {
-            return new LeaderHandOver(server()).to(to, limit);
+            return new LeadershipTransfer(server()).transferTo(to, timeout);
         } catch (IOException e) {
             return CompletableFuture.failedFuture(e);
         }
@@ -326,7 +326,7 @@ final class VoterPeer implements AutoCloseable {
 
     /** Ratis can close the group inside a JVM that lives on: then this peer only looks alive. */
     boolean isAlive() {
-        if (!takesPart) {
+        if (!hasJoinedGroup) {
             return !ExitUtils.isTerminated();
         }
         try {
@@ -341,36 +341,36 @@ final class VoterPeer implements AutoCloseable {
      * Looks after the voter. To be called again and again while this peer lives, by one thread at a
      * time.
      */
-    void watch() {
-        var watching = watchdog;
-        if (watching != null && takesPart) {
-            watching.look();
+    void poll() {
+        var currentMonitor = monitor;
+        if (currentMonitor != null && hasJoinedGroup) {
+            currentMonitor.poll();
         }
     }
 
     /** Whether the voter's disk stores nothing, so that its copy may be old. */
-    boolean standsStill() {
-        var watching = watchdog;
-        return watching != null && watching.standsStill();
+    boolean isDiskStalled() {
+        var currentMonitor = monitor;
+        return currentMonitor != null && currentMonitor.isDiskStalled();
     }
 
     /** What hinders the voter, and an operator can mend; empty: nothing is known. */
-    Optional<String> obstacle() {
-        if (takesPart && folder.wasSetBack()) {
+    Optional<String> problem() {
+        if (hasJoinedGroup && directory.wasRolledBack()) {
             return Optional.of(
                     "the cluster log in %s was rolled back to an earlier state; this node will resync once the other voters have quorum without it and readmit it"
-                            .formatted(settings.folder()));
+                            .formatted(settings.directory()));
         }
-        var watching = watchdog;
-        return watching == null ? room.lackToStart() : watching.obstacle();
+        var currentMonitor = monitor;
+        return currentMonitor == null ? diskSpace.startupProblem() : currentMonitor.problem();
     }
 
     @Override
     public synchronized void close() throws IOException {
         isClosed = true;
-        var open = server;
-        if (open != null) {
-            open.close();
+        var openServer = server;
+        if (openServer != null) {
+            openServer.close();
         }
     }
 }

@@ -33,7 +33,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Ratis over gRPC, with {@link StoredAppends} and {@link VoterVoice} between the wire and a voter.
+ * Ratis over gRPC, with {@link DurableAppends} and {@link VotingPermit} between the wire and a voter.
  * Ratis makes one by this class' name.
  */
 final class VoterRpc implements RpcType {
@@ -42,12 +42,12 @@ final class VoterRpc implements RpcType {
         return VoterRpc.class.getName();
     }
 
-    private static final String VOICE = "belay.voice";
-    private static final String SILENT =
+    private static final String PERMIT_KEY = "belay.voice";
+    private static final String INACTIVE_MESSAGE =
             "This voter is inactive until it has verified that its data was not rolled back";
 
     /** What voters ask each other: the methods of {@link RaftServer} by which they do. */
-    private static final Set<String> OF_VOTERS =
+    private static final Set<String> RAFT_PROTOCOL_METHODS =
             Set.of(
                     "requestVote",
                     "appendEntries",
@@ -57,26 +57,26 @@ final class VoterRpc implements RpcType {
                     "readIndexAsync");
 
     /** What a server of this kind is built with. */
-    static Parameters parameters(VoterVoice voice) {
+    static Parameters parameters(VotingPermit permit) {
         var parameters = new Parameters();
-        parameters.put(VOICE, voice, VoterVoice.class);
+        parameters.put(PERMIT_KEY, permit, VotingPermit.class);
         return parameters;
     }
 
     @Override
     public ServerFactory newFactory(Parameters parameters) {
         return new Factory(
-                new GrpcFactory(parameters), parameters.getNonNull(VOICE, VoterVoice.class));
+                new GrpcFactory(parameters), parameters.getNonNull(PERMIT_KEY, VotingPermit.class));
     }
 
     private final class Factory implements ServerFactory {
         private final GrpcFactory grpc;
-        private final VoterVoice voice;
+        private final VotingPermit permit;
         private volatile @Nullable GrpcServicesImpl services;
 
-        private Factory(GrpcFactory grpc, VoterVoice voice) {
+        private Factory(GrpcFactory grpc, VotingPermit permit) {
             this.grpc = grpc;
-            this.voice = voice;
+            this.permit = permit;
         }
 
         @Override
@@ -87,9 +87,9 @@ final class VoterRpc implements RpcType {
 
         @Override
         public RaftServerRpc newRaftServerRpc(RaftServer server) {
-            var made = (GrpcServicesImpl) grpc.newRaftServerRpc(guarded(server, voice));
-            services = made;
-            return standingOnlyWithVoice(made);
+            var grpcServices = (GrpcServicesImpl) grpc.newRaftServerRpc(withInterceptor(server, permit));
+            services = grpcServices;
+            return guardVoteRequests(grpcServices);
         }
 
         @Override
@@ -98,14 +98,14 @@ final class VoterRpc implements RpcType {
         }
 
         /** Asks others for their votes only while this voter has a say. */
-        private RaftServerRpc standingOnlyWithVoice(GrpcServicesImpl made) {
+        private RaftServerRpc guardVoteRequests(GrpcServicesImpl grpcServices) {
             return proxy(
                     RaftServerRpc.class,
                     (_, method, arguments) -> {
-                        if (method.getName().equals("requestVote") && !voice.isGiven()) {
-                            throw new IOException(SILENT);
+                        if (method.getName().equals("requestVote") && !permit.isGranted()) {
+                            throw new IOException(INACTIVE_MESSAGE);
                         }
-                        return call(made, method, arguments);
+                        return call(grpcServices, method, arguments);
                     });
         }
 
@@ -133,8 +133,8 @@ final class VoterRpc implements RpcType {
         }
     }
 
-    static RaftServer guarded(RaftServer server, VoterVoice voice) {
-        return proxy(RaftServer.class, new Guard(server, new StoredAppends(voter(server)), voice));
+    static RaftServer withInterceptor(RaftServer server, VotingPermit permit) {
+        return proxy(RaftServer.class, new RequestInterceptor(server, new DurableAppends(durableStateOf(server)), permit));
     }
 
     private static <T> T proxy(Class<T> type, InvocationHandler handler) {
@@ -151,10 +151,10 @@ final class VoterRpc implements RpcType {
         }
     }
 
-    private static StoredAppends.Voter voter(RaftServer server) {
-        return new StoredAppends.Voter() {
+    private static DurableAppends.Voter durableStateOf(RaftServer server) {
+        return new DurableAppends.Voter() {
             @Override
-            public long flushed() {
+            public long flushedIndex() {
                 try {
                     return server.getDivision(RatisConfig.GROUP).getRaftLog().getFlushIndex();
                 } catch (IOException e) {
@@ -163,7 +163,7 @@ final class VoterRpc implements RpcType {
             }
 
             @Override
-            public boolean isIn(long term) throws IOException {
+            public boolean isInTerm(long term) throws IOException {
                 var division = server.getDivision(RatisConfig.GROUP);
                 return division.getInfo().getCurrentTerm() == term
                         && division.getRaftLog().loadMetadata().getTerm() >= term;
@@ -177,31 +177,31 @@ final class VoterRpc implements RpcType {
      * committed: the voter's own, which the leader may not have. Then the voter refuses the one
      * that the leader has there, for ever.
      */
-    private static AppendEntriesRequestProto committingWhatIsKnown(
+    private static AppendEntriesRequestProto capLeaderCommit(
             AppendEntriesRequestProto request) {
         if (request.hasPreviousLog()) {
             return request;
         }
-        int entries = request.getEntriesCount();
-        long last =
-                entries == 0
+        int entryCount = request.getEntriesCount();
+        long lastIndex =
+                entryCount == 0
                         ? RaftLog.INVALID_LOG_INDEX
-                        : request.getEntries(entries - 1).getIndex();
+                        : request.getEntries(entryCount - 1).getIndex();
         return request.toBuilder()
-                .setLeaderCommit(Math.min(request.getLeaderCommit(), last))
+                .setLeaderCommit(Math.min(request.getLeaderCommit(), lastIndex))
                 .build();
     }
 
-    private record Guard(RaftServer server, StoredAppends appends, VoterVoice voice)
+    private record RequestInterceptor(RaftServer server, DurableAppends appends, VotingPermit permit)
             implements InvocationHandler {
         @Override
         public @Nullable Object invoke(Object proxy, Method method, Object @Nullable [] arguments)
                 throws Throwable {
-            if (!voice.isGiven() && OF_VOTERS.contains(method.getName())) {
-                throw new IOException(SILENT);
+            if (!permit.isGranted() && RAFT_PROTOCOL_METHODS.contains(method.getName())) {
+                throw new IOException(INACTIVE_MESSAGE);
             }
             var request = arguments != null && arguments.length == 1 ? arguments[0] : null;
-            if (isForAnother(request)) {
+            if (isForAnotherVoter(request)) {
                 throw new IOException(
                         "Request reached voter "
                                 + server.getId()
@@ -209,11 +209,11 @@ final class VoterRpc implements RpcType {
             }
             if (method.getName().equals("appendEntriesAsync")
                     && request instanceof AppendEntriesRequestProto append) {
-                return append(committingWhatIsKnown(append));
+                return append(capLeaderCommit(append));
             }
             if (request instanceof InstallSnapshotRequestProto install
                     && install.getSnapshotChunk().getDone()) {
-                return appends.between(() -> installed(call(server, method, arguments)));
+                return appends.runBetweenAppends(() -> afterSnapshotInstall(call(server, method, arguments)));
             }
             return call(server, method, arguments);
         }
@@ -222,7 +222,7 @@ final class VoterRpc implements RpcType {
          * Ratis (3.3.0) looks only at the group of a request. So a node would answer for a vote
          * that it is to get, with the log of the one that it has.
          */
-        private boolean isForAnother(@Nullable Object request) {
+        private boolean isForAnotherVoter(@Nullable Object request) {
             var voter =
                     switch (request) {
                         case AppendEntriesRequestProto append ->
@@ -230,7 +230,7 @@ final class VoterRpc implements RpcType {
                         case RequestVoteRequestProto vote -> vote.getServerRequest().getReplyId();
                         case InstallSnapshotRequestProto install ->
                                 install.getServerRequest().getReplyId();
-                        case RaftClientRequest question -> VoterDesk.addressee(question);
+                        case RaftClientRequest clientRequest -> VoterRequestHandler.addressee(clientRequest);
                         case null, default -> ByteString.EMPTY;
                     };
             return !voter.isEmpty() && !RaftPeerId.valueOf(voter).equals(server.getId());
@@ -245,12 +245,12 @@ final class VoterRpc implements RpcType {
                             request.getLeaderTerm(), () -> server.appendEntriesAsync(request));
         }
 
-        private @Nullable Object installed(@Nullable Object answer) {
-            if (answer instanceof InstallSnapshotReplyProto reply
+        private @Nullable Object afterSnapshotInstall(@Nullable Object result) {
+            if (result instanceof InstallSnapshotReplyProto reply
                     && reply.getResult() == InstallSnapshotResult.SUCCESS) {
-                appends.forget();
+                appends.failPending();
             }
-            return answer;
+            return result;
         }
     }
 }

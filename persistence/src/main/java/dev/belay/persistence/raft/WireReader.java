@@ -29,7 +29,7 @@ final class WireReader {
         in = bytes;
     }
 
-    private void need(long size) {
+    private void requireRemaining(long size) {
         if (size < 0 || size > in.remaining()) {
             throw new MalformedException(
                     "Expected " + size + " more bytes, but " + in.remaining() + " are left");
@@ -37,7 +37,7 @@ final class WireReader {
     }
 
     int u8() {
-        need(1);
+        requireRemaining(1);
         return in.get() & 0xff;
     }
 
@@ -50,12 +50,12 @@ final class WireReader {
     }
 
     int i32() {
-        need(Integer.BYTES);
+        requireRemaining(Integer.BYTES);
         return in.getInt();
     }
 
     long i64() {
-        need(Long.BYTES);
+        requireRemaining(Long.BYTES);
         return in.getLong();
     }
 
@@ -65,13 +65,13 @@ final class WireReader {
 
     byte[] bytes() {
         int length = i32();
-        need(length);
+        requireRemaining(length);
         var value = new byte[length];
         in.get(value);
         return value;
     }
 
-    byte[] rest() {
+    byte[] remainingBytes() {
         var value = new byte[in.remaining()];
         in.get(value);
         return value;
@@ -81,13 +81,13 @@ final class WireReader {
         return new String(bytes(), StandardCharsets.UTF_8);
     }
 
-    /** A list whose items take at least {@code leastSize} bytes each. */
-    <T> List<T> list(int leastSize, Supplier<T> item) {
+    /** A list whose items take at least {@code minItemBytes} bytes each. */
+    <T> List<T> list(int minItemBytes, Supplier<T> itemReader) {
         int count = i32();
-        need(count < 0 ? count : (long) count * leastSize);
+        requireRemaining(count < 0 ? count : (long) count * minItemBytes);
         var items = new ArrayList<T>(count);
         for (int i = 0; i < count; i++) {
-            items.add(item.get());
+            items.add(itemReader.get());
         }
         return List.copyOf(items);
     }
@@ -97,7 +97,7 @@ final class WireReader {
     }
 
     /** Checks that the message ends here. */
-    void end() {
+    void expectEnd() {
         if (in.hasRemaining()) {
             throw new MalformedException(in.remaining() + " bytes after the end of the message");
         }

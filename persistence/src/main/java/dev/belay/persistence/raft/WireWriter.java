@@ -12,21 +12,21 @@ final class WireWriter {
     private final ByteArrayOutputStream bytes = new ByteArrayOutputStream(256);
     private final DataOutputStream out = new DataOutputStream(bytes);
 
-    private interface Step {
+    private interface WriteAction {
         void run() throws IOException;
     }
 
-    private WireWriter step(Step step) {
+    private WireWriter write(WriteAction action) {
         try {
-            step.run();
-        } catch (IOException impossibleInMemory) {
-            throw new UncheckedIOException(impossibleInMemory);
+            action.run();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
         return this;
     }
 
     WireWriter u8(int value) {
-        return step(() -> out.writeByte(value));
+        return write(() -> out.writeByte(value));
     }
 
     WireWriter bool(boolean value) {
@@ -34,11 +34,11 @@ final class WireWriter {
     }
 
     WireWriter i32(int value) {
-        return step(() -> out.writeInt(value));
+        return write(() -> out.writeInt(value));
     }
 
     WireWriter i64(long value) {
-        return step(() -> out.writeLong(value));
+        return write(() -> out.writeLong(value));
     }
 
     WireWriter uuid(UUID value) {
@@ -46,12 +46,12 @@ final class WireWriter {
     }
 
     WireWriter bytes(byte[] value) {
-        return i32(value.length).step(() -> out.write(value));
+        return i32(value.length).write(() -> out.write(value));
     }
 
     /** The bytes as they are, without their length: only as the last field. */
-    WireWriter rest(byte[] value) {
-        return step(() -> out.write(value));
+    WireWriter remainingBytes(byte[] value) {
+        return write(() -> out.write(value));
     }
 
     WireWriter text(String value) {

@@ -9,7 +9,7 @@ import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.KernelBoot;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.NicSpec;
 import dev.belay.model.Placement;
 import dev.belay.model.RunRight;
@@ -40,7 +40,7 @@ class KryoCodecTest {
 
     record Square(int side, String label) implements Shape {}
 
-    enum Colour {
+    enum Color {
         RED,
         GREEN {
             @Override
@@ -57,43 +57,43 @@ class KryoCodecTest {
     record Everything(
             String text,
             int number,
-            long big,
+            long longNumber,
             boolean flag,
             Shape shape,
-            Colour colour,
-            Optional<Shape> maybe,
+            Color color,
+            Optional<Shape> present,
             Optional<String> absent,
             List<Object> list,
             Set<String> set,
             Map<String, Shape> map,
             Instant at,
-            Duration span,
+            Duration duration,
             UUID id) {}
 
     record Empty() {}
 
-    record Renamed(String first, String second) {}
+    record NewName(String first, String second) {}
 
     record OldName(String name) {}
 
-    record Loose(Object value) {}
+    record ObjectHolder(Object value) {}
 
-    record Secret(String word) {}
+    record Unregistered(String text) {}
 
-    record Defined(VmSpec spec, RunRight right) {}
+    record ModelValues(VmSpec spec, RunRight runRight) {}
 
     static final class Types implements KryoTypes {
         @Override
         public void register(Registry registry) {
             registry.persisted(1000, "test.Everything/1", Everything.class);
             registry.persisted(1001, "test.Empty/1", Empty.class);
-            registry.persisted(1002, "test.Name/2", Renamed.class);
-            registry.upcast("test.Name/1", OldName.class, old -> new Renamed(old.name(), "?"));
-            registry.message(1003, "test.Loose", Loose.class);
-            registry.persisted(1004, "test.Defined/1", Defined.class);
-            registry.part(1010, Circle.class);
-            registry.part(1011, Square.class);
-            registry.part(1012, Colour.class);
+            registry.persisted(1002, "test.Name/2", NewName.class);
+            registry.upcast("test.Name/1", OldName.class, old -> new NewName(old.name(), "?"));
+            registry.message(1003, "test.Loose", ObjectHolder.class);
+            registry.persisted(1004, "test.Defined/1", ModelValues.class);
+            registry.nested(1010, Circle.class);
+            registry.nested(1011, Square.class);
+            registry.nested(1012, Color.class);
         }
     }
 
@@ -106,10 +106,10 @@ class KryoCodecTest {
                 Long.MIN_VALUE,
                 true,
                 new Circle(1.5),
-                Colour.GREEN,
+                Color.GREEN,
                 Optional.of(new Square(2, "s")),
                 Optional.empty(),
-                List.of(1, "two", 3L, new Square(4, "four"), Colour.RED),
+                List.of(1, "two", 3L, new Square(4, "four"), Color.RED),
                 Set.of("x", "y"),
                 Map.of("k", new Circle(2)),
                 Instant.ofEpochSecond(1, 2),
@@ -117,14 +117,14 @@ class KryoCodecTest {
                 new UUID(4, 5));
     }
 
-    private Object andBack(Object object) throws NotSerializableException {
+    private Object roundTrip(Object object) throws NotSerializableException {
         return codec.fromBytes(codec.toBytes(object), codec.manifest(object));
     }
 
     @Test
-    void recordsComeBackWithAllTheyHold() throws Exception {
-        assertThat(andBack(everything())).isEqualTo(everything());
-        assertThat(andBack(new Empty())).isEqualTo(new Empty());
+    void roundTripsRecordsWithAllComponentTypes() throws Exception {
+        assertThat(roundTrip(everything())).isEqualTo(everything());
+        assertThat(roundTrip(new Empty())).isEqualTo(new Empty());
     }
 
     @Test
@@ -143,19 +143,19 @@ class KryoCodecTest {
                                                 10)))
                         .withNics(
                                 List.of(new NicSpec("br0", "52:54:00:12:34:56", Optional.empty())))
-                        .withLevel(Level.SYSTEM)
+                        .withLevel(ProtectionLevel.SYSTEM)
                         .withPlacement(
                                 new Placement(
                                         List.of(), List.of(new ServerName("alpha")), List.of()))
                         .withPriority(7);
-        var right =
+        var runRight =
                 new RunRight(
                         spec.name(), new Epoch(3), new ServerName("alpha"), new Incarnation(4));
-        assertThat(andBack(new Defined(spec, right))).isEqualTo(new Defined(spec, right));
+        assertThat(roundTrip(new ModelValues(spec, runRight))).isEqualTo(new ModelValues(spec, runRight));
     }
 
     @Test
-    void everyListIsWrittenAlike() throws Exception {
+    void allListImplementationsSerializeIdentically() throws Exception {
         var lists =
                 List.of(
                         List.of("a", "b"),
@@ -164,33 +164,33 @@ class KryoCodecTest {
                         Arrays.asList("a", "b"),
                         List.of("a", "b", "c").subList(0, 2));
         for (var list : lists) {
-            assertThat(codec.toBytes(new Loose(list)))
-                    .isEqualTo(codec.toBytes(new Loose(lists.getFirst())));
-            assertThat(andBack(new Loose(list))).isEqualTo(new Loose(list));
+            assertThat(codec.toBytes(new ObjectHolder(list)))
+                    .isEqualTo(codec.toBytes(new ObjectHolder(lists.getFirst())));
+            assertThat(roundTrip(new ObjectHolder(list))).isEqualTo(new ObjectHolder(list));
         }
     }
 
     @Test
-    void anUnregisteredClassIsNamedWithThePlaceToRegisterIt() {
-        assertThatThrownBy(() -> codec.manifest(new Secret("x")))
+    void unregisteredClassErrorMentionsClassAndSetting() {
+        assertThatThrownBy(() -> codec.manifest(new Unregistered("x")))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("KryoCodecTest$Secret")
                 .hasMessageContaining("belay.kryo.types");
-        assertThatThrownBy(() -> codec.toBytes(new Loose(new Secret("x"))))
+        assertThatThrownBy(() -> codec.toBytes(new ObjectHolder(new Unregistered("x"))))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("KryoCodecTest$Secret")
                 .hasMessageContaining("belay.kryo.types");
-        assertThatThrownBy(() -> codec.toBytes(new Loose(new StringBuilder("x"))))
+        assertThatThrownBy(() -> codec.toBytes(new ObjectHolder(new StringBuilder("x"))))
                 .isInstanceOf(IllegalArgumentException.class);
     }
 
     @Test
     void oldBytesAreUpcast() throws Exception {
-        var past =
+        var oldCodec =
                 KryoCodec.of(
                         List.of(registry -> registry.persisted(900, "test.Name/1", OldName.class)));
-        var bytes = past.toBytes(new OldName("ann"));
-        assertThat(codec.fromBytes(bytes, "test.Name/1")).isEqualTo(new Renamed("ann", "?"));
+        var bytes = oldCodec.toBytes(new OldName("ann"));
+        assertThat(codec.fromBytes(bytes, "test.Name/1")).isEqualTo(new NewName("ann", "?"));
         assertThat(codec.isUpcast("test.Name/1")).isTrue();
     }
 
@@ -204,191 +204,191 @@ class KryoCodecTest {
 
     /** The record itself is as it was, and one in it is not. */
     @Test
-    void oldPartsAreUpcastWhereverTheyAre() throws Exception {
-        var past =
+    void upcastsLegacyNestedTypesInFieldsAndCollections() throws Exception {
+        var oldCodec =
                 KryoCodec.of(
                         List.of(registry -> {
                             registry.persisted(1100, "test.Letter/1", OldLetter.class);
-                            registry.part(1101, OldAddress.class);
+                            registry.nested(1101, OldAddress.class);
                         }));
-        var present =
+        var newCodec =
                 KryoCodec.of(
                         List.of(registry -> {
                             registry.persisted(1100, "test.Letter/2", Letter.class);
-                            registry.part(1101, Address.class);
+                            registry.nested(1101, Address.class);
                             registry.upcast(
                                     "test.Letter/1",
                                     Letter.class,
                                     Function.identity(),
-                                    OldPart.was(
+                                    LegacyFormat.readOnly(
                                             Address.class,
                                             OldAddress.class,
                                             old -> new Address(old.street(), "?")));
                         }));
         var bytes =
-                past.toBytes(new OldLetter(new OldAddress("a"), List.of(new OldAddress("b"), 3)));
+                oldCodec.toBytes(new OldLetter(new OldAddress("a"), List.of(new OldAddress("b"), 3)));
 
-        assertThat(present.fromBytes(bytes, "test.Letter/1"))
+        assertThat(newCodec.fromBytes(bytes, "test.Letter/1"))
                 .isEqualTo(new Letter(new Address("a", "?"), List.of(new Address("b", "?"), 3)));
 
         var letter = new Letter(new Address("c", "d"), List.of());
-        assertThat(present.fromBytes(present.toBytes(letter), "test.Letter/2")).isEqualTo(letter);
+        assertThat(newCodec.fromBytes(newCodec.toBytes(letter), "test.Letter/2")).isEqualTo(letter);
     }
 
     record Town(String name, int people) {}
 
-    record LaterTown(String name, int people, Optional<String> mayor, List<String> streets) {}
+    record ExtendedTown(String name, int people, Optional<String> mayor, List<String> streets) {}
 
-    record Map1(List<Object> towns) {}
+    record TownList(List<Object> towns) {}
 
     /** As an older and a newer node have it, which work side by side. */
-    private static KryoCodec mapsOf(Record usual, int... later) {
+    private static KryoCodec townCodec(Record defaults, int... laterCounts) {
         return KryoCodec.of(
                 List.of(registry -> {
-                    registry.persisted(1110, "test.Map/1", Map1.class);
-                    registry.growing(1111, usual, 2, later);
+                    registry.persisted(1110, "test.Map/1", TownList.class);
+                    registry.extensible(1111, defaults, 2, laterCounts);
                 }));
     }
 
-    private static final KryoCodec OLDER = mapsOf(new Town("", 0));
-    private static final KryoCodec NEWER =
-            mapsOf(new LaterTown("", 0, Optional.empty(), List.of("Main Street")), 4);
+    private static final KryoCodec OLD_NODE_CODEC = townCodec(new Town("", 0));
+    private static final KryoCodec NEW_NODE_CODEC =
+            townCodec(new ExtendedTown("", 0, Optional.empty(), List.of("Main Street")), 4);
 
     @Test
-    void aRecordThatGrewReadsWhatItLackedAsUsual() throws Exception {
-        var bytes = OLDER.toBytes(new Map1(List.of(new Town("Ulm", 9), new Town("Bonn", 7))));
+    void extensibleRecordUsesDefaultsForMissingComponents() throws Exception {
+        var bytes = OLD_NODE_CODEC.toBytes(new TownList(List.of(new Town("Ulm", 9), new Town("Bonn", 7))));
 
-        assertThat(NEWER.fromBytes(bytes, "test.Map/1"))
-                .isEqualTo(new Map1(List.of(later("Ulm", 9), later("Bonn", 7))));
+        assertThat(NEW_NODE_CODEC.fromBytes(bytes, "test.Map/1"))
+                .isEqualTo(new TownList(List.of(extendedTownWithDefaults("Ulm", 9), extendedTownWithDefaults("Bonn", 7))));
     }
 
-    private static LaterTown later(String name, int people) {
-        return new LaterTown(name, people, Optional.empty(), List.of("Main Street"));
-    }
-
-    @Test
-    void anOlderNodeReadsARecordOfWhichNobodyUsesWhatIsNew() throws Exception {
-        var bytes = NEWER.toBytes(new Map1(List.of(later("Ulm", 9))));
-
-        assertThat(OLDER.fromBytes(bytes, "test.Map/1"))
-                .isEqualTo(new Map1(List.of(new Town("Ulm", 9))));
+    private static ExtendedTown extendedTownWithDefaults(String name, int people) {
+        return new ExtendedTown(name, people, Optional.empty(), List.of("Main Street"));
     }
 
     @Test
-    void anOlderNodeForgetsNothingThatIsNew() throws Exception {
-        var ulm = new LaterTown("Ulm", 9, Optional.of("Ada"), List.of("Main Street"));
-        var bytes = NEWER.toBytes(new Map1(List.of(ulm)));
+    void olderNodeReadsRecordWhoseNewComponentsAreDefault() throws Exception {
+        var bytes = NEW_NODE_CODEC.toBytes(new TownList(List.of(extendedTownWithDefaults("Ulm", 9))));
 
-        assertThat(NEWER.fromBytes(bytes, "test.Map/1")).isEqualTo(new Map1(List.of(ulm)));
-        assertThatThrownBy(() -> OLDER.fromBytes(bytes, "test.Map/1"))
+        assertThat(OLD_NODE_CODEC.fromBytes(bytes, "test.Map/1"))
+                .isEqualTo(new TownList(List.of(new Town("Ulm", 9))));
+    }
+
+    @Test
+    void olderNodeRejectsRecordThatUsesNewComponent() throws Exception {
+        var townWithMayor = new ExtendedTown("Ulm", 9, Optional.of("Ada"), List.of("Main Street"));
+        var bytes = NEW_NODE_CODEC.toBytes(new TownList(List.of(townWithMayor)));
+
+        assertThat(NEW_NODE_CODEC.fromBytes(bytes, "test.Map/1")).isEqualTo(new TownList(List.of(townWithMayor)));
+        assertThatThrownBy(() -> OLD_NODE_CODEC.fromBytes(bytes, "test.Map/1"))
                 .isInstanceOf(NotSerializableException.class)
                 .hasMessageContaining("Expected 2 to 2 fields of Town, but got 3")
                 .hasMessageContaining("newer version");
     }
 
     @Test
-    void aComponentThatCameLaterNeedsItsVersion() {
-        var codec = mapsOf(new LaterTown("", 0, Optional.empty(), List.of("Main Street")), 3, 4);
-        var ada = Optional.of("Ada");
+    void addedComponentRequiresVersionThatIntroducedIt() {
+        var codec = townCodec(new ExtendedTown("", 0, Optional.empty(), List.of("Main Street")), 3, 4);
+        var mayor = Optional.of("Ada");
 
-        assertThat(codec.needed(new Map1(List.of(later("Ulm", 9))))).isEqualTo(1);
-        assertThat(codec.needed(new LaterTown("Ulm", 9, ada, List.of("Main Street")))).isEqualTo(2);
-        assertThat(codec.needed(new Map1(List.of(new LaterTown("Ulm", 9, ada, List.of())))))
+        assertThat(codec.requiredVersion(new TownList(List.of(extendedTownWithDefaults("Ulm", 9))))).isEqualTo(1);
+        assertThat(codec.requiredVersion(new ExtendedTown("Ulm", 9, mayor, List.of("Main Street")))).isEqualTo(2);
+        assertThat(codec.requiredVersion(new TownList(List.of(new ExtendedTown("Ulm", 9, mayor, List.of())))))
                 .isEqualTo(3);
     }
 
     @Test
-    void aComponentWithoutAVersionIsRefused() {
+    void rejectsRegistrationWithOutdatedComponentCount() {
         assertThatThrownBy(() ->
-                        mapsOf(new LaterTown("", 0, Optional.empty(), List.of("Main Street")), 3))
+                        townCodec(new ExtendedTown("", 0, Optional.empty(), List.of("Main Street")), 3))
                 .hasMessageContainingAll("LaterTown", "3 components", "has 4")
                 .hasMessageContaining("cluster version " + ClusterVersion.NEWEST);
     }
 
     @Test
-    void whatIsNewNeedsItsVersionWhereverItIs() {
+    void nestedNewTypeOrConstantRaisesRequiredVersion() {
         var codec =
                 KryoCodec.of(
                         List.of(registry -> {
-                            registry.message(1003, "test.Loose", Loose.class);
-                            registry.part(1010, Circle.class);
-                            registry.part(1012, Colour.class);
-                            registry.since(2, Circle.class, Colour.GREEN);
+                            registry.message(1003, "test.Loose", ObjectHolder.class);
+                            registry.nested(1010, Circle.class);
+                            registry.nested(1012, Color.class);
+                            registry.since(2, Circle.class, Color.GREEN);
                         }));
 
-        assertThat(codec.needed(new Loose(List.of(1, Colour.RED)))).isEqualTo(1);
-        assertThat(codec.needed(new Loose(List.of(1, Colour.GREEN)))).isEqualTo(2);
-        assertThat(codec.needed(new Loose(Map.of("a", Optional.of(new Circle(1)))))).isEqualTo(2);
+        assertThat(codec.requiredVersion(new ObjectHolder(List.of(1, Color.RED)))).isEqualTo(1);
+        assertThat(codec.requiredVersion(new ObjectHolder(List.of(1, Color.GREEN)))).isEqualTo(2);
+        assertThat(codec.requiredVersion(new ObjectHolder(Map.of("a", Optional.of(new Circle(1)))))).isEqualTo(2);
     }
 
-    record Map0(Town town) {}
+    record OldTownHolder(Town town) {}
 
-    record MapNow(LaterTown town) {}
+    record NewTownHolder(ExtendedTown town) {}
 
     @Test
-    void aRecordIsReadFromBeforeItCouldGrow() throws Exception {
-        var past =
+    void readsRecordWrittenBeforeItBecameExtensible() throws Exception {
+        var oldCodec =
                 KryoCodec.of(
                         List.of(registry -> {
-                            registry.persisted(1120, "test.One/1", Map0.class);
-                            registry.part(1121, Town.class);
+                            registry.persisted(1120, "test.One/1", OldTownHolder.class);
+                            registry.nested(1121, Town.class);
                         }));
-        var usual = later("", 0);
-        var present =
+        var defaults = extendedTownWithDefaults("", 0);
+        var newCodec =
                 KryoCodec.of(
                         List.of(registry -> {
-                            registry.persisted(1120, "test.One/2", MapNow.class);
-                            registry.growing(1121, usual, 4);
+                            registry.persisted(1120, "test.One/2", NewTownHolder.class);
+                            registry.extensible(1121, defaults, 4);
                             registry.upcast(
                                     "test.One/1",
-                                    MapNow.class,
+                                    NewTownHolder.class,
                                     Function.identity(),
-                                    OldPart.uncounted(usual, List.of("name", "people")));
+                                    LegacyFormat.withoutComponentCount(defaults, List.of("name", "people")));
                         }));
 
-        assertThat(present.fromBytes(past.toBytes(new Map0(new Town("Ulm", 9))), "test.One/1"))
-                .isEqualTo(new MapNow(later("Ulm", 9)));
+        assertThat(newCodec.fromBytes(oldCodec.toBytes(new OldTownHolder(new Town("Ulm", 9))), "test.One/1"))
+                .isEqualTo(new NewTownHolder(extendedTownWithDefaults("Ulm", 9)));
     }
 
     /** The release before the record could grow reads it, too, until somebody uses what is new. */
     @Test
-    void anObjectIsWrittenInItsOldFormWhileThatCanSayAll() throws Exception {
-        var past =
+    void writesLegacyFormatUnlessNewComponentIsUsed() throws Exception {
+        var oldCodec =
                 KryoCodec.of(
                         List.of(registry -> {
-                            registry.persisted(1120, "test.One/1", Map0.class);
-                            registry.part(1121, Town.class);
+                            registry.persisted(1120, "test.One/1", OldTownHolder.class);
+                            registry.nested(1121, Town.class);
                         }));
-        var usual = later("", 0);
-        var present =
+        var defaults = extendedTownWithDefaults("", 0);
+        var newCodec =
                 KryoCodec.of(
                         List.of(registry -> {
-                            registry.persisted(1120, "test.One/2", MapNow.class);
-                            registry.growing(1121, usual, 2, 4);
+                            registry.persisted(1120, "test.One/2", NewTownHolder.class);
+                            registry.extensible(1121, defaults, 2, 4);
                             registry.upcast(
                                     "test.One/1",
-                                    MapNow.class,
+                                    NewTownHolder.class,
                                     Function.identity(),
-                                    OldPart.uncounted(usual, List.of("name", "people")));
-                            registry.writtenAs("test.One/1", MapNow.class);
+                                    LegacyFormat.withoutComponentCount(defaults, List.of("name", "people")));
+                            registry.writtenAs("test.One/1", NewTownHolder.class);
                         }));
 
-        var old = new MapNow(later("Ulm", 9));
-        assertThat(present.manifest(old)).isEqualTo("test.One/1");
-        assertThat(past.fromBytes(present.toBytes(old), "test.One/1"))
-                .isEqualTo(new Map0(new Town("Ulm", 9)));
+        var withDefaults = new NewTownHolder(extendedTownWithDefaults("Ulm", 9));
+        assertThat(newCodec.manifest(withDefaults)).isEqualTo("test.One/1");
+        assertThat(oldCodec.fromBytes(newCodec.toBytes(withDefaults), "test.One/1"))
+                .isEqualTo(new OldTownHolder(new Town("Ulm", 9)));
 
-        var now = new MapNow(new LaterTown("Ulm", 9, Optional.of("Ada"), List.of("Main Street")));
-        assertThat(present.manifest(now)).isEqualTo("test.One/2");
-        assertThat(present.fromBytes(present.toBytes(now), "test.One/2")).isEqualTo(now);
+        var withNewComponent = new NewTownHolder(new ExtendedTown("Ulm", 9, Optional.of("Ada"), List.of("Main Street")));
+        assertThat(newCodec.manifest(withNewComponent)).isEqualTo("test.One/2");
+        assertThat(newCodec.fromBytes(newCodec.toBytes(withNewComponent), "test.One/2")).isEqualTo(withNewComponent);
     }
 
     @Test
-    void onlyWholeObjectsAreRead() {
+    void rejectsTruncatedInputTrailingBytesAndUnknownManifest() {
         var bytes = codec.toBytes(everything());
         for (int length = 0; length < bytes.length; length++) {
-            var cut = Arrays.copyOf(bytes, length);
-            assertThatThrownBy(() -> codec.fromBytes(cut, "test.Everything/1"))
+            var truncated = Arrays.copyOf(bytes, length);
+            assertThatThrownBy(() -> codec.fromBytes(truncated, "test.Everything/1"))
                     .isInstanceOf(NotSerializableException.class);
         }
         assertThatThrownBy(() ->
@@ -402,11 +402,11 @@ class KryoCodecTest {
     }
 
     @Test
-    void damagedBytesEndInAnObjectOrInNotSerializable() throws Exception {
+    void corruptInputThrowsOnlyNotSerializableException() throws Exception {
         var random = new Random(1);
-        var good = codec.toBytes(everything());
+        var validBytes = codec.toBytes(everything());
         for (int i = 0; i < 5_000; i++) {
-            var bytes = good.clone();
+            var bytes = validBytes.clone();
             bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
             try {
                 assertThat(codec.fromBytes(bytes, "test.Everything/1"))
@@ -415,50 +415,50 @@ class KryoCodecTest {
                 assertThat(expected.getMessage()).contains("test.Everything/1");
             }
         }
-        assertThat(codec.fromBytes(good, "test.Everything/1")).isEqualTo(everything());
+        assertThat(codec.fromBytes(validBytes, "test.Everything/1")).isEqualTo(everything());
     }
 
     @Test
-    void idsManifestsAndClassesAreGivenOnce() {
+    void rejectsDuplicateAndInvalidRegistrations() {
         assertThatThrownBy(() ->
                         KryoCodec.of(
-                                List.of(r -> {
-                                    r.part(200, Circle.class);
-                                    r.part(200, Square.class);
+                                List.of(registry -> {
+                                    registry.nested(200, Circle.class);
+                                    registry.nested(200, Square.class);
                                 })))
                 .hasMessageContaining("ID 200");
         assertThatThrownBy(() ->
                         KryoCodec.of(
-                                List.of(r -> {
-                                    r.message(200, "m", Circle.class);
-                                    r.message(201, "m", Square.class);
+                                List.of(registry -> {
+                                    registry.message(200, "m", Circle.class);
+                                    registry.message(201, "m", Square.class);
                                 })))
                 .hasMessageContaining("Manifest 'm'");
         assertThatThrownBy(() ->
                         KryoCodec.of(
-                                List.of(r -> {
-                                    r.part(200, Circle.class);
-                                    r.part(201, Circle.class);
+                                List.of(registry -> {
+                                    registry.nested(200, Circle.class);
+                                    registry.nested(201, Circle.class);
                                 })))
                 .hasMessageContaining("registered twice");
-        assertThatThrownBy(() -> KryoCodec.of(List.of(r -> r.part(99, Circle.class))))
+        assertThatThrownBy(() -> KryoCodec.of(List.of(registry -> registry.nested(99, Circle.class))))
                 .hasMessageContaining("start at 100");
-        assertThatThrownBy(() -> KryoCodec.of(List.of(r -> r.part(200, Shape.class))))
+        assertThatThrownBy(() -> KryoCodec.of(List.of(registry -> registry.nested(200, Shape.class))))
                 .hasMessageContaining("a record or an enum");
     }
 
     @Test
-    void manyThreadsShareOneCodec() throws Exception {
-        Callable<Boolean> work =
+    void codecIsThreadSafe() throws Exception {
+        Callable<Boolean> roundTrips =
                 () -> {
                     for (int i = 0; i < 500; i++) {
-                        assertThat(andBack(everything())).isEqualTo(everything());
+                        assertThat(roundTrip(everything())).isEqualTo(everything());
                     }
                     return true;
                 };
         try (var threads = Executors.newFixedThreadPool(4)) {
-            for (var done : threads.invokeAll(List.of(work, work, work, work))) {
-                assertThat(done.get()).isTrue();
+            for (var result : threads.invokeAll(List.of(roundTrips, roundTrips, roundTrips, roundTrips))) {
+                assertThat(result.get()).isTrue();
             }
         }
     }

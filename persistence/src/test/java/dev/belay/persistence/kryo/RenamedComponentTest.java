@@ -10,15 +10,15 @@ import org.junit.jupiter.api.Test;
 
 /** A build in which a record component was renamed exchanges messages with one from before. */
 class RenamedComponentTest {
-    record Released(@WireName("primary") String first, @WireName("holder") String second) {}
+    record BeforeRename(@WireName("primary") String first, @WireName("holder") String second) {}
 
-    record Unpinned(String primary, String secondary) {}
+    record RenamedWithoutWireName(String primary, String secondary) {}
 
-    record Pinned(String primary, @WireName("holder") String secondary) {}
+    record RenamedWithWireName(String primary, @WireName("holder") String secondary) {}
 
-    record Ambiguous(String primary, @WireName("primary") String secondary) {}
+    record DuplicateWireNames(String primary, @WireName("primary") String secondary) {}
 
-    record Envelope(Pinned content) {}
+    record Envelope(RenamedWithWireName content) {}
 
     private static KryoCodec codec(Class<?> type) {
         return KryoCodec.of(List.of(registry -> registry.message(1000, "test.Borrow", type)));
@@ -30,40 +30,40 @@ class RenamedComponentTest {
     }
 
     @Test
-    void renameWithoutPinSwapsValues() throws IOException {
-        assertThat(send(new Released("alpha", "bravo"), Unpinned.class))
-                .isEqualTo(new Unpinned("bravo", "alpha"));
+    void renameWithoutWireNameSwapsValues() throws IOException {
+        assertThat(send(new BeforeRename("alpha", "bravo"), RenamedWithoutWireName.class))
+                .isEqualTo(new RenamedWithoutWireName("bravo", "alpha"));
     }
 
     @Test
-    void renameWithPinKeepsValuesInBothDirections() throws IOException {
-        var released = new Released("alpha", "bravo");
-        var pinned = new Pinned("alpha", "bravo");
+    void renameWithWireNameKeepsValuesInBothDirections() throws IOException {
+        var original = new BeforeRename("alpha", "bravo");
+        var renamed = new RenamedWithWireName("alpha", "bravo");
 
-        assertThat(send(released, Pinned.class)).isEqualTo(pinned);
-        assertThat(send(pinned, Released.class)).isEqualTo(released);
+        assertThat(send(original, RenamedWithWireName.class)).isEqualTo(renamed);
+        assertThat(send(renamed, BeforeRename.class)).isEqualTo(original);
     }
 
     @Test
     void legacyFormatFindsComponentsByWireName() throws IOException {
-        var defaults = new Pinned("default", "");
-        var legacy = OldPart.uncounted(defaults, List.of("holder"));
+        var defaults = new RenamedWithWireName("default", "");
+        var legacy = LegacyFormat.withoutComponentCount(defaults, List.of("holder"));
         var codec =
                 KryoCodec.of(
                         List.of(registry -> {
-                            registry.growing(1000, defaults, 2);
+                            registry.extensible(1000, defaults, 2);
                             registry.message(1001, "test.Envelope", Envelope.class, legacy);
                         }));
 
-        var bytes = codec.toBytes(new Envelope(new Pinned("alpha", "bravo")));
+        var bytes = codec.toBytes(new Envelope(new RenamedWithWireName("alpha", "bravo")));
 
         assertThat(codec.fromBytes(bytes, "test.Envelope"))
-                .isEqualTo(new Envelope(new Pinned("default", "bravo")));
+                .isEqualTo(new Envelope(new RenamedWithWireName("default", "bravo")));
     }
 
     @Test
     void duplicateWireNamesAreRejected() {
-        assertThatThrownBy(() -> codec(Ambiguous.class).toBytes(new Ambiguous("alpha", "bravo")))
+        assertThatThrownBy(() -> codec(DuplicateWireNames.class).toBytes(new DuplicateWireNames("alpha", "bravo")))
                 .hasMessageContaining("duplicate wire names");
     }
 }

@@ -3,22 +3,22 @@ package dev.belay.persistence.kryo;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component;
-import dev.belay.decision.CopyStage;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.Failover;
-import dev.belay.decision.Past;
-import dev.belay.decision.Proof;
-import dev.belay.decision.Qemu;
-import dev.belay.decision.Remains;
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.FencingProof;
+import dev.belay.decision.QemuInfo;
+import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.Accounts;
-import dev.belay.decision.access.Allowance;
-import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.Permissions;
+import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.access.RevokedSessions;
 import dev.belay.decision.access.RevokedSessions.SessionRevoked;
 import dev.belay.decision.access.Role;
-import dev.belay.decision.access.Secret;
+import dev.belay.decision.access.SecretHash;
 import dev.belay.decision.access.TokenSession;
 import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.BackupPlan;
@@ -27,37 +27,37 @@ import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.cluster.ClusterState;
-import dev.belay.decision.cluster.Disarming;
+import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.drill.plan.DrillPlanEvent;
-import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.encryption.EncryptionEvent;
 import dev.belay.decision.image.ImageEvent;
 import dev.belay.decision.image.Images;
 import dev.belay.decision.membership.MemberList;
 import dev.belay.decision.membership.MembershipEvent;
-import dev.belay.decision.server.Losses;
+import dev.belay.decision.server.FailureHistory;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.state.Refusal;
+import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.ClusterImage;
-import dev.belay.model.Desired;
+import dev.belay.model.DesiredState;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.KernelBoot;
 import dev.belay.model.LeaseTerms;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.NicSpec;
 import dev.belay.model.OnPowerOff;
 import dev.belay.model.Placement;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
-import dev.belay.model.Shutdown;
+import dev.belay.model.ShutdownPolicy;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
@@ -80,14 +80,14 @@ import org.junit.jupiter.api.Test;
 class StoredTypesTest {
     private static final List<KryoTypes> TYPES =
             List.of(new ModelTypes(), new DecisionTypes(), new MessageTypes());
-    private static final Path GOLDEN = Path.of("src/test/resources/golden/belay");
-    private static final Instant AT = Instant.parse("2026-11-23T22:21:20.123456Z");
+    private static final Path GOLDEN_DIRECTORY = Path.of("src/test/resources/golden/belay");
+    private static final Instant TIMESTAMP = Instant.parse("2026-11-23T22:21:20.123456Z");
     private static final VmName WEB = new VmName("web");
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BRAVO = new ServerName("bravo");
-    private static final RunRight RIGHT =
+    private static final RunRight PRIMARY_RUN_RIGHT =
             new RunRight(WEB, new Epoch(7), ALPHA, new Incarnation(3));
-    private static final VmSpec SPEC =
+    private static final VmSpec FORMAT_1_SPEC =
             VmSpec.of(WEB, 2048)
                     .withCpus(2)
                     .withBoot(Optional.of(new KernelBoot("/boot/vmlinuz", "/boot/initrd", "quiet")))
@@ -118,7 +118,7 @@ class StoredTypesTest {
                     .withPlacement(new Placement(List.of(ALPHA, BRAVO), List.of(BRAVO), List.of()))
                     .withLatencyBudgetMillis(Optional.of(40));
 
-    private static final VmSpec ENDING =
+    private static final VmSpec FORMAT_2_SPEC =
             VmSpec.of(WEB, 2048)
                     .withCpus(2)
                     .withDisks(
@@ -130,68 +130,68 @@ class StoredTypesTest {
                                             "raw",
                                             0,
                                             true)))
-                    .withLevel(Level.COMPONENT)
-                    .withShutdown(new Shutdown(OnPowerOff.RESTART, 1800));
+                    .withLevel(ProtectionLevel.COMPONENT)
+                    .withShutdown(new ShutdownPolicy(OnPowerOff.RESTART, 1800));
 
     private static final List<Evidence> EVIDENCE =
-            List.of(new Evidence(AT, "witness", "no heartbeats from alpha"));
-    private static final Proof PROOF = new Proof(Proof.Kind.LEASE, "its lease was waited out", AT);
-    private static final Failover REPORT =
+            List.of(new Evidence(TIMESTAMP, "witness", "no heartbeats from alpha"));
+    private static final FencingProof FENCING_PROOF = new FencingProof(FencingProof.Kind.LEASE, "its lease was waited out", TIMESTAMP);
+    private static final Failover FAILOVER =
             new Failover(
                     2,
                     "server alpha is lost",
                     ALPHA,
                     Optional.of(BRAVO),
-                    AT,
-                    Optional.of(AT.plusMillis(4100)),
-                    List.of(new Failover.Step(AT, "bravo", "QEMU started", 120)));
-    private static final List<Refusal> REFUSALS = List.of(new Refusal(BRAVO, "it is full", true));
-    private static final RunRight SECONDARY =
+                    TIMESTAMP,
+                    Optional.of(TIMESTAMP.plusMillis(4100)),
+                    List.of(new Failover.Step(TIMESTAMP, "bravo", "QEMU started", 120)));
+    private static final List<PlacementRefusal> PLACEMENT_REFUSALS = List.of(new PlacementRefusal(BRAVO, "it is full", true));
+    private static final RunRight SECONDARY_RUN_RIGHT =
             new RunRight(WEB, new Epoch(8), BRAVO, new Incarnation(5));
-    private static final Vm VM =
+    private static final Vm FORMAT_1_VM =
             new Vm(
-                    new Vm.Wish(SPEC, Desired.RUNNING, false, Optional.empty()),
+                    new Vm.Intent(FORMAT_1_SPEC, DesiredState.RUNNING, false, Optional.empty()),
                     new Epoch(8),
-                    new Vm.Tries(1, 2, Optional.of(REPORT), List.of(REPORT)),
-                    new Vm.Copies(Set.of(BRAVO, ALPHA), new Past(new Epoch(3), false)),
-                    new Vm.Second(
-                            new Vm.Pursuit(2, REFUSALS), Optional.of(SECONDARY), List.of(RIGHT)),
+                    new Vm.FailureHistory(1, 2, Optional.of(FAILOVER), List.of(FAILOVER)),
+                    new Vm.DiskState(Set.of(BRAVO, ALPHA), new DiskHistory(new Epoch(3), false)),
+                    new Vm.PeerState(
+                            new Vm.SecondarySearch(2, PLACEMENT_REFUSALS), Optional.of(SECONDARY_RUN_RIGHT), List.of(PRIMARY_RUN_RIGHT)),
                     Optional.empty());
 
-    private static final Remains REMAINS =
-            new Remains(
+    private static final OrphanedDisks ORPHANED_DISKS =
+            new OrphanedDisks(
                     List.of(new DiskSpec("logs", DiskKind.MIRRORED, Optional.empty(), "raw", 2048)),
                     Set.of(BRAVO, ALPHA),
-                    List.of(new Past.Span(new Epoch(2), new Epoch(3))),
+                    List.of(new DiskHistory.EpochRange(new Epoch(2), new Epoch(3))),
                     true);
 
     /** With all that format 1 did not have. */
-    private static final Vm TROUBLED =
+    private static final Vm FORMAT_2_VM =
             new Vm(
-                    new Vm.Wish(ENDING, Desired.RUNNING, false, Optional.empty()),
+                    new Vm.Intent(FORMAT_2_SPEC, DesiredState.RUNNING, false, Optional.empty()),
                     new Epoch(8),
-                    new Vm.Tries(1, 2, Optional.of(REPORT), List.of(REPORT)),
-                    new Vm.Copies(
+                    new Vm.FailureHistory(1, 2, Optional.of(FAILOVER), List.of(FAILOVER)),
+                    new Vm.DiskState(
                             Set.of(BRAVO, ALPHA),
-                            new Past(
+                            new DiskHistory(
                                     new Epoch(3),
                                     false,
-                                    List.of(new Past.Span(Epoch.NONE, new Epoch(2))),
+                                    List.of(new DiskHistory.EpochRange(Epoch.NONE, new Epoch(2))),
                                     List.of("data"),
-                                    List.of(REMAINS),
+                                    List.of(ORPHANED_DISKS),
                                     Optional.of(
-                                            new Past.Legacy(new VmName("shop"), REMAINS.of())))),
-                    new Vm.Second(
-                            new Vm.Pursuit(2, REFUSALS), Optional.of(SECONDARY), List.of(RIGHT)),
-                    Optional.of(new Vm.Trouble(AT, "its guest resets itself")));
+                                            new DiskHistory.Inheritance(new VmName("shop"), ORPHANED_DISKS.epochs())))),
+                    new Vm.PeerState(
+                            new Vm.SecondarySearch(2, PLACEMENT_REFUSALS), Optional.of(SECONDARY_RUN_RIGHT), List.of(PRIMARY_RUN_RIGHT)),
+                    Optional.of(new Vm.Problem(TIMESTAMP, "its guest resets itself")));
 
     /** With something in every component, and no two alike. */
-    private static final Vm FULL =
-            TROUBLED.withWish(
-                    TROUBLED.wish()
+    private static final Vm FULLY_POPULATED_VM =
+            FORMAT_2_VM.withIntent(
+                    FORMAT_2_VM.intent()
                             .withSpec(
-                                    ENDING.withBoot(SPEC.boot())
-                                            .withNics(SPEC.nics())
+                                    FORMAT_2_SPEC.withBoot(FORMAT_1_SPEC.boot())
+                                            .withNics(FORMAT_1_SPEC.nics())
                                             .withPlacement(
                                                     new Placement(
                                                             List.of(ALPHA, BRAVO),
@@ -199,13 +199,13 @@ class StoredTypesTest {
                                                             List.of(ALPHA)))
                                             .withLatencyBudgetMillis(Optional.of(40))));
 
-    private static final LeaseTerms TERMS =
+    private static final LeaseTerms LEASE_TERMS =
             new LeaseTerms(Duration.ofSeconds(3), Duration.ofMillis(500), Duration.ofMillis(250));
     private static final ServerState.Server SERVER =
-            new ServerState.Server(ALPHA, new Incarnation(3), "4f1c", 65536, Optional.of(TERMS));
+            new ServerState.Server(ALPHA, new Incarnation(3), "4f1c", 65536, Optional.of(LEASE_TERMS));
 
-    private static final Qemu QEMU =
-            new Qemu(
+    private static final QemuInfo QEMU =
+            new QemuInfo(
                     "11.1.3",
                     "pc-i440fx-11.1",
                     "kvm",
@@ -213,7 +213,7 @@ class StoredTypesTest {
                     Optional.of("it was never tried"));
 
     private static final Optional<ServerState.Maintenance> MAINTENANCE =
-            Optional.of(new ServerState.Maintenance(AT, true));
+            Optional.of(new ServerState.Maintenance(TIMESTAMP, true));
 
     private static final List<Component> COMPONENTS =
             List.of(
@@ -224,34 +224,34 @@ class StoredTypesTest {
                             "eth0 has no carrier"),
                     new Component(Component.Kind.MEMORY, "mc0", Component.Health.HEALTHY, ""));
 
-    private static final Map<VmName, String> LACKS =
+    private static final Map<VmName, String> MISSING_PREREQUISITES =
             Map.of(WEB, "This server has no bridge 'br7'.");
 
-    private static final Losses LOSSES = new Losses(4, List.of(2L, 3L, 4L), true);
-    private static final Disarming DISARMING =
-            new Disarming(AT, Duration.ofMinutes(30), "ada", "new switch");
+    private static final FailureHistory FAILURE_HISTORY = new FailureHistory(4, List.of(2L, 3L, 4L), true);
+    private static final DisarmPeriod DISARM_PERIOD =
+            new DisarmPeriod(TIMESTAMP, Duration.ofMinutes(30), "ada", "new switch");
 
     @Test
-    void everyStoredTypeReadsBackWhatEarlierVersionsWrote() {
-        GoldenFiles.check(TYPES, GOLDEN, samples());
+    void readsGoldenFilesOfAllStoredTypes() {
+        GoldenFiles.check(TYPES, GOLDEN_DIRECTORY, samples());
     }
 
     /** So nodes of that release read what this one stores, and a cluster can go back to it. */
     @Test
-    void whatHoldsAVmIsWrittenAsTheSecondReleaseDid() throws IOException {
+    void typesContainingVmAreWrittenInFormatOfSecondRelease() throws IOException {
         var codec = KryoCodec.of(TYPES);
-        var written = new ArrayList<String>();
+        var checkedManifests = new ArrayList<String>();
         for (var sample : samples().entrySet()) {
             var manifest = sample.getKey();
             if (codec.isUpcast(manifest) && codec.manifest(sample.getValue()).equals(manifest)) {
-                var file = GOLDEN.resolve(manifest.replace('/', '-') + ".bin");
+                var file = GOLDEN_DIRECTORY.resolve(manifest.replace('/', '-') + ".bin");
                 assertThat(codec.toBytes(sample.getValue()))
                         .as(manifest)
                         .isEqualTo(Files.readAllBytes(file));
-                written.add(manifest);
+                checkedManifests.add(manifest);
             }
         }
-        assertThat(written).hasSize(16).contains("vm.VmCreated/3", "vm.state.Running/6");
+        assertThat(checkedManifests).hasSize(16).contains("vm.VmCreated/3", "vm.state.Running/6");
     }
 
     private static Map<String, Object> samples() {
@@ -259,7 +259,7 @@ class StoredTypesTest {
         samples.putAll(serverEventSamples());
         samples.putAll(serverStateSamples());
         samples.putAll(clusterSamples());
-        samples.putAll(rosterSamples());
+        samples.putAll(membershipSamples());
         samples.putAll(accessSamples());
         samples.putAll(sessionSamples());
         samples.putAll(encryptionSamples());
@@ -267,21 +267,21 @@ class StoredTypesTest {
         samples.putAll(drillSamples());
         samples.putAll(backupSamples());
         samples.putAll(vmEventSamples());
-        samples.putAll(pairEventSamples());
+        samples.putAll(replicationEventSamples());
         samples.putAll(vmStateSamples());
         return samples;
     }
 
     /** They are stored by name, and not each is in a sample. */
     @Test
-    void everyConstantKeepsItsName() throws IOException {
+    void enumConstantsKeepTheirNames() throws IOException {
         var constants =
                 TypeTable.of(TYPES).classes().entrySet().stream()
-                        .filter(part -> part.getValue().isEnum())
-                        .flatMap(part ->
-                                Arrays.stream(part.getValue().getEnumConstants())
+                        .filter(entry -> entry.getValue().isEnum())
+                        .flatMap(entry ->
+                                Arrays.stream(entry.getValue().getEnumConstants())
                                         .map(constant ->
-                                                part.getKey() + " " + ((Enum<?>) constant).name()));
+                                                entry.getKey() + " " + ((Enum<?>) constant).name()));
         assertThat(constants)
                 .as("add new ones to the file, but take none away")
                 .containsExactlyInAnyOrderElementsOf(
@@ -290,154 +290,154 @@ class StoredTypesTest {
 
     private static Map<String, Object> serverEventSamples() {
         return Map.ofEntries(
-                Map.entry("server.ServerAdmitted/2", new ServerEvent.ServerAdmitted(AT, SERVER)),
-                Map.entry("server.TermsTold/1", new ServerEvent.TermsTold(AT, TERMS)),
-                Map.entry("server.MemoryChanged/1", new ServerEvent.MemoryChanged(AT, 4096)),
+                Map.entry("server.ServerAdmitted/2", new ServerEvent.ServerAdmitted(TIMESTAMP, SERVER)),
+                Map.entry("server.TermsTold/1", new ServerEvent.LeaseTermsReported(TIMESTAMP, LEASE_TERMS)),
+                Map.entry("server.MemoryChanged/1", new ServerEvent.MemoryChanged(TIMESTAMP, 4096)),
                 Map.entry(
                         "server.MemoryReserved/1",
-                        new ServerEvent.MemoryReserved(AT, WEB, new Epoch(7), 2048)),
-                Map.entry("server.MemoryReleased/1", new ServerEvent.MemoryReleased(AT, WEB)),
+                        new ServerEvent.MemoryReserved(TIMESTAMP, WEB, new Epoch(7), 2048)),
+                Map.entry("server.MemoryReleased/1", new ServerEvent.MemoryReleased(TIMESTAMP, WEB)),
                 Map.entry(
                         "server.ServerFenced/1",
-                        new ServerEvent.ServerFenced(AT, ALPHA, new Incarnation(3), EVIDENCE)),
+                        new ServerEvent.ServerFenced(TIMESTAMP, ALPHA, new Incarnation(3), EVIDENCE)),
                 Map.entry(
                         "server.ServerDoubted/1",
-                        new ServerEvent.ServerDoubted(AT, ALPHA, new Incarnation(3), 9, EVIDENCE)),
+                        new ServerEvent.ServerSuspected(TIMESTAMP, ALPHA, new Incarnation(3), 9, EVIDENCE)),
                 Map.entry(
                         "server.DoubtEnded/1",
-                        new ServerEvent.DoubtEnded(
-                                AT, ALPHA, new Incarnation(3), "it was heard again")),
+                        new ServerEvent.SuspicionCleared(
+                                TIMESTAMP, ALPHA, new Incarnation(3), "it was heard again")),
                 Map.entry(
                         "server.FenceAgentFailed/1",
-                        new ServerEvent.FenceAgentFailed(AT, "timed out")),
+                        new ServerEvent.FenceAgentFailed(TIMESTAMP, "timed out")),
                 Map.entry(
                         "server.FencingProved/1",
-                        new ServerEvent.FencingProved(AT, new Incarnation(3), PROOF)),
-                Map.entry("server.QemuTold/1", new ServerEvent.QemuTold(AT, QEMU)),
+                        new ServerEvent.FencingProved(TIMESTAMP, new Incarnation(3), FENCING_PROOF)),
+                Map.entry("server.QemuTold/1", new ServerEvent.QemuReported(TIMESTAMP, QEMU)),
                 Map.entry(
                         "server.ComponentsChanged/1",
-                        new ServerEvent.ComponentsChanged(AT, COMPONENTS)),
-                Map.entry("server.LacksChanged/1", new ServerEvent.LacksChanged(AT, LACKS)),
-                Map.entry("server.MaintenanceBegan/1", new ServerEvent.MaintenanceBegan(AT, true)),
+                        new ServerEvent.ComponentsChanged(TIMESTAMP, COMPONENTS)),
+                Map.entry("server.LacksChanged/1", new ServerEvent.MissingPrerequisitesChanged(TIMESTAMP, MISSING_PREREQUISITES)),
+                Map.entry("server.MaintenanceBegan/1", new ServerEvent.MaintenanceBegan(TIMESTAMP, true)),
                 Map.entry(
                         "server.ProofVoided/1",
-                        new ServerEvent.ProofVoided(AT, new Incarnation(3), "it spoke")),
-                Map.entry("server.MaintenanceEnded/1", new ServerEvent.MaintenanceEnded(AT)),
-                Map.entry("server.LossCounted/1", new ServerEvent.LossCounted(AT, 4)),
-                Map.entry("server.LossForgotten/1", new ServerEvent.LossForgotten(AT, 4)),
-                Map.entry("server.QuarantineBegan/1", new ServerEvent.QuarantineBegan(AT, 3)),
+                        new ServerEvent.FencingProofVoided(TIMESTAMP, new Incarnation(3), "it spoke")),
+                Map.entry("server.MaintenanceEnded/1", new ServerEvent.MaintenanceEnded(TIMESTAMP)),
+                Map.entry("server.LossCounted/1", new ServerEvent.FailureCounted(TIMESTAMP, 4)),
+                Map.entry("server.LossForgotten/1", new ServerEvent.FailureForgotten(TIMESTAMP, 4)),
+                Map.entry("server.QuarantineBegan/1", new ServerEvent.QuarantineBegan(TIMESTAMP, 3)),
                 Map.entry(
                         "server.QuarantineEnded/1",
-                        new ServerEvent.QuarantineEnded(AT, "an operator said so")),
-                Map.entry("server.FreezeBegan/1", new ServerEvent.FreezeBegan(AT, 2, 3)),
-                Map.entry("server.FreezeEnded/1", new ServerEvent.FreezeEnded(AT)));
+                        new ServerEvent.QuarantineEnded(TIMESTAMP, "an operator said so")),
+                Map.entry("server.FreezeBegan/1", new ServerEvent.FencingSuspended(TIMESTAMP, 2, 3)),
+                Map.entry("server.FreezeEnded/1", new ServerEvent.FencingSuspensionEnded(TIMESTAMP)));
     }
 
     private static Map<String, Object> serverStateSamples() {
         return Map.of(
                 "server.state.Doubted/1",
-                new ServerState.Doubted(live(Optional.empty(), List.of(), Map.of()), 9, EVIDENCE),
+                new ServerState.Suspect(liveState(Optional.empty(), List.of(), Map.of()), 9, EVIDENCE),
                 "server.state.Doubted/2",
-                new ServerState.Doubted(live(Optional.empty(), COMPONENTS, Map.of()), 9, EVIDENCE),
+                new ServerState.Suspect(liveState(Optional.empty(), COMPONENTS, Map.of()), 9, EVIDENCE),
                 "server.state.Doubted/3",
-                new ServerState.Doubted(live(Optional.empty(), COMPONENTS, LACKS), 9, EVIDENCE),
+                new ServerState.Suspect(liveState(Optional.empty(), COMPONENTS, MISSING_PREREQUISITES), 9, EVIDENCE),
                 "server.state.Unknown/1",
                 new ServerState.Unknown(),
                 "server.state.Live/3",
-                live(Optional.of(new ServerState.Freeze(2, 3)), List.of(), Map.of()),
+                liveState(Optional.of(new ServerState.FencingSuspension(2, 3)), List.of(), Map.of()),
                 "server.state.Live/4",
-                live(Optional.of(new ServerState.Freeze(2, 3)), COMPONENTS, Map.of()),
+                liveState(Optional.of(new ServerState.FencingSuspension(2, 3)), COMPONENTS, Map.of()),
                 "server.state.Live/5",
-                live(Optional.of(new ServerState.Freeze(2, 3)), COMPONENTS, LACKS),
+                liveState(Optional.of(new ServerState.FencingSuspension(2, 3)), COMPONENTS, MISSING_PREREQUISITES),
                 "server.state.Fencing/3",
                 new ServerState.Fencing(
                         SERVER,
                         List.of(WEB),
                         EVIDENCE,
                         Optional.of("timed out"),
-                        LOSSES,
+                        FAILURE_HISTORY,
                         MAINTENANCE),
                 "server.state.Fenced/3",
-                new ServerState.Fenced(SERVER, PROOF, LOSSES, MAINTENANCE));
+                new ServerState.Fenced(SERVER, FENCING_PROOF, FAILURE_HISTORY, MAINTENANCE));
     }
 
-    private static ServerState.Live live(
-            Optional<ServerState.Freeze> freeze,
+    private static ServerState.Live liveState(
+            Optional<ServerState.FencingSuspension> suspension,
             List<Component> components,
-            Map<VmName, String> lacks) {
+            Map<VmName, String> missingPrerequisites) {
         return new ServerState.Live(
                 SERVER,
                 Map.of(WEB, new ServerState.Reservation(new Epoch(7), 2048)),
-                LOSSES,
-                freeze,
+                FAILURE_HISTORY,
+                suspension,
                 MAINTENANCE,
                 Optional.of(QEMU),
                 components,
-                lacks);
+                missingPrerequisites);
     }
 
-    private static Map<String, Object> rosterSamples() {
-        var seat = new MemberList.Member(ALPHA, true, "10.0.0.11", "alpha.2");
+    private static Map<String, Object> membershipSamples() {
+        var member = new MemberList.Member(ALPHA, true, "10.0.0.11", "alpha.2");
         return Map.of(
                 "cluster.ClusterFounded/1",
-                new MembershipEvent.ClusterFounded(AT, seat),
+                new MembershipEvent.ClusterFounded(TIMESTAMP, member),
                 "cluster.TokenMade/1",
-                new MembershipEvent.TokenMade(AT, "ab12", AT.plusSeconds(3600)),
+                new MembershipEvent.JoinTokenCreated(TIMESTAMP, "ab12", TIMESTAMP.plusSeconds(3600)),
                 "cluster.NodeAdded/1",
                 new MembershipEvent.NodeAdded(
-                        AT, ALPHA, "ab12", Optional.of(ALPHA), List.of(seat), 2),
+                        TIMESTAMP, ALPHA, "ab12", Optional.of(ALPHA), List.of(member), 2),
                 "cluster.NodeRemoved/1",
-                new MembershipEvent.NodeRemoved(AT, ALPHA, List.of(seat), 2),
+                new MembershipEvent.NodeRemoved(TIMESTAMP, ALPHA, List.of(member), 2),
                 "cluster.VotersChosen/1",
-                new MembershipEvent.VotersChosen(AT, 5, List.of(seat), 2),
+                new MembershipEvent.MaxVotersSet(TIMESTAMP, 5, List.of(member), 2),
                 "cluster.state.Roster/1",
                 new MemberList(
                         7,
-                        List.of(seat),
+                        List.of(member),
                         2,
                         5,
-                        List.of(new MemberList.Invitation("ab12", AT, Optional.of(ALPHA))),
+                        List.of(new MemberList.Invitation("ab12", TIMESTAMP, Optional.of(ALPHA))),
                         List.of(ALPHA)));
     }
 
     private static Map<String, Object> accessSamples() {
-        var may = new Allowance(Role.OPERATOR, List.of("web*"));
-        var pass = new Accounts.Pass("desk", new Secret("ab12"), AT);
+        var permissions = new Permissions(Role.OPERATOR, List.of("web*"));
+        var credential = new Accounts.Credential("desk", new SecretHash("ab12"), TIMESTAMP);
         return Map.of(
                 "access.Asked/1",
-                new Asked(AT, "ada", "192.0.2.7", "login desk", "Stop"),
+                new RequestAudited(TIMESTAMP, "ada", "192.0.2.7", "login desk", "Stop"),
                 "access.UserAdded/1",
-                new AccessEvent.UserAdded(AT, "ada", may, pass),
+                new AccessEvent.UserAdded(TIMESTAMP, "ada", permissions, credential),
                 "access.PasswordSet/1",
-                new AccessEvent.PasswordSet(AT, "ada", new Secret("c2FsdA==$aGFzaA==")),
+                new AccessEvent.PasswordSet(TIMESTAMP, "ada", new SecretHash("c2FsdA==$aGFzaA==")),
                 "access.LoggedIn/1",
-                new AccessEvent.LoggedIn(AT, "ada", pass),
+                new AccessEvent.LoggedIn(TIMESTAMP, "ada", credential),
                 "access.LoggedOut/1",
-                new AccessEvent.LoggedOut(AT, "ada", new Secret("ab12")),
+                new AccessEvent.LoggedOut(TIMESTAMP, "ada", new SecretHash("ab12")),
                 "access.UserRemoved/1",
-                new AccessEvent.UserRemoved(AT, "ada"),
+                new AccessEvent.UserRemoved(TIMESTAMP, "ada"),
                 "access.TokenIssued/1",
-                new AccessEvent.TokenIssued(AT, pass, may),
+                new AccessEvent.TokenIssued(TIMESTAMP, credential, permissions),
                 "access.TokenRemoved/1",
-                new AccessEvent.TokenRemoved(AT, "prometheus"),
+                new AccessEvent.TokenRemoved(TIMESTAMP, "prometheus"),
                 "access.state.Accounts/1",
                 new Accounts(
                         7,
                         List.of(
                                 new Accounts.User(
                                         "ada",
-                                        may,
-                                        Optional.of(new Secret("c2FsdA==$aGFzaA==")),
-                                        Optional.of(pass),
-                                        List.of(pass))),
-                        List.of(new Accounts.Token(pass, may))));
+                                        permissions,
+                                        Optional.of(new SecretHash("c2FsdA==$aGFzaA==")),
+                                        Optional.of(credential),
+                                        List.of(credential))),
+                        List.of(new Accounts.Token(credential, permissions))));
     }
 
     private static Map<String, Object> sessionSamples() {
-        var session = new TokenSession("ab12", AT);
+        var session = new TokenSession("ab12", TIMESTAMP);
         return Map.of(
                 "access.SessionRevoked/1",
-                new SessionRevoked(AT, session),
+                new SessionRevoked(TIMESTAMP, session),
                 "access.state.RevokedSessions/1",
                 new RevokedSessions(List.of(session)));
     }
@@ -446,45 +446,45 @@ class StoredTypesTest {
         var image = new ClusterImage("debian-13", "5".repeat(64), false, 312_475_648, 3072);
         return Map.of(
                 "cluster.ImageAdded/1",
-                new ImageEvent.ImageAdded(AT, image),
+                new ImageEvent.ImageAdded(TIMESTAMP, image),
                 "cluster.ImageRemoved/1",
-                new ImageEvent.ImageRemoved(AT, "debian-13"),
+                new ImageEvent.ImageRemoved(TIMESTAMP, "debian-13"),
                 "cluster.state.Images/1",
                 new Images(3, List.of(image)));
     }
 
     private static Map<String, Object> backupSamples() {
         var vm = new VmName("web");
-        var daily = new BackupPlan.Daily("/backup", 7, 3, 30, "Europe/Berlin");
-        var saved =
-                new BackupPlan.BackupTry(
-                        AT, AT.plusSeconds(60), Optional.of("/backup/web-20261101-120000"), "");
-        var failed = new BackupPlan.BackupTry(AT, AT.plusSeconds(1), Optional.empty(), "No room");
-        var snapshot = new SnapshotRecord("1", "id", "pre", AT, ALPHA, "", "");
-        var lock = new BackupLocks.BackupLocked(AT, "1", "/backup/web-1", true);
+        var schedule = new BackupPlan.DailySchedule("/backup", 7, 3, 30, "Europe/Berlin");
+        var successfulAttempt =
+                new BackupPlan.BackupAttempt(
+                        TIMESTAMP, TIMESTAMP.plusSeconds(60), Optional.of("/backup/web-20261101-120000"), "");
+        var failedAttempt = new BackupPlan.BackupAttempt(TIMESTAMP, TIMESTAMP.plusSeconds(1), Optional.empty(), "No room");
+        var snapshot = new SnapshotRecord("1", "id", "pre", TIMESTAMP, ALPHA, "", "");
+        var lock = new BackupLocks.BackupLocked(TIMESTAMP, "1", "/backup/web-1", true);
         var samples = new HashMap<String, Object>();
         samples.put(
-                "cluster.SnapshotStarted/1", new BackupPlanEvent.SnapshotStarted(AT, vm, snapshot));
+                "cluster.SnapshotStarted/1", new BackupPlanEvent.SnapshotStarted(TIMESTAMP, vm, snapshot));
         samples.put(
                 "cluster.SnapshotSaved/1",
                 new BackupPlanEvent.SnapshotSaved(
-                        AT, vm, snapshot.savedIn(ALPHA, "/backup/web-1")));
+                        TIMESTAMP, vm, snapshot.savedIn(ALPHA, "/backup/web-1")));
         samples.put(
                 "cluster.SnapshotFailed/1",
-                new BackupPlanEvent.SnapshotFailed(AT, vm, snapshot.failedWith("full")));
+                new BackupPlanEvent.SnapshotFailed(TIMESTAMP, vm, snapshot.failedWith("full")));
         samples.put(
                 "cluster.BackupRemoved/1",
-                new BackupPlanEvent.BackupRemoved(AT, vm, "id", "pre", "/backup/web-1"));
+                new BackupPlanEvent.BackupRemoved(TIMESTAMP, vm, "id", "pre", "/backup/web-1"));
         samples.put("cluster.BackupLocked/1", lock);
-        samples.put("cluster.BackupUnlocked/1", new BackupLocks.BackupUnlocked(AT, "1"));
+        samples.put("cluster.BackupUnlocked/1", new BackupLocks.BackupUnlocked(TIMESTAMP, "1"));
         samples.put("cluster.state.BackupLocks/1", new BackupLocks(List.of(lock)));
         samples.putAll(
                 Map.of(
                         "cluster.BackupsPlanned/1",
-                        new BackupPlanEvent.BackupsPlanned(AT, vm, Optional.of(daily)),
+                        new BackupPlanEvent.BackupsPlanned(TIMESTAMP, vm, Optional.of(schedule)),
                         "cluster.BackupStored/1",
                         new BackupPlanEvent.BackupStored(
-                                AT,
+                                TIMESTAMP,
                                 vm,
                                 new StoredBackup(
                                         new ServerName("alpha"),
@@ -493,42 +493,42 @@ class StoredTypesTest {
                                         "nfs4 nas:/backup",
                                         List.of("web-20261031-120000"))),
                         "cluster.BackupTried/1",
-                        new BackupPlanEvent.BackupTried(AT, vm, saved),
+                        new BackupPlanEvent.BackupTried(TIMESTAMP, vm, successfulAttempt),
                         "cluster.state.BackupPlans/1",
                         new BackupPlans(
                                 List.of(
                                         new BackupPlan(
                                                 vm,
-                                                daily,
-                                                AT,
-                                                Optional.of(saved),
-                                                Optional.of(failed),
+                                                schedule,
+                                                TIMESTAMP,
+                                                Optional.of(successfulAttempt),
+                                                Optional.of(failedAttempt),
                                                 2)))));
         return samples;
     }
 
     private static Map<String, Object> drillSamples() {
-        var monthly = Optional.of(new DrillPlan.TimeOfDay(3, 30, "Europe/Berlin", false));
+        var schedule = Optional.of(new DrillPlan.TimeOfDay(3, 30, "Europe/Berlin", false));
         return Map.of(
                 "cluster.DrillsPlanned/1",
-                new DrillPlanEvent.DrillsPlanned(AT, monthly),
+                new DrillPlanEvent.DrillsPlanned(TIMESTAMP, schedule),
                 "cluster.DrillBegan/1",
-                new DrillPlanEvent.DrillBegan(AT, ALPHA),
+                new DrillPlanEvent.DrillBegan(TIMESTAMP, ALPHA),
                 "cluster.DrillEnded/1",
                 new DrillPlanEvent.DrillEnded(
-                        AT, ALPHA, DrillPlan.Course.OTHERWISE, "Not as was forecast: web"),
+                        TIMESTAMP, ALPHA, DrillPlan.Verdict.OTHERWISE, "Not as was forecast: web"),
                 "cluster.state.DrillPlan/1",
                 new DrillPlan(
-                        monthly,
-                        AT,
+                        schedule,
+                        TIMESTAMP,
                         List.of(
-                                new DrillPlan.Held(
-                                        ALPHA, AT, DrillPlan.Course.REFUSED, "web stays down"))));
+                                new DrillPlan.LastDrill(
+                                        ALPHA, TIMESTAMP, DrillPlan.Verdict.REFUSED, "web stays down"))));
     }
 
     private static Map<String, Object> encryptionSamples() {
         var key =
-                new Encryption.NodeKey(
+                new EncryptionState.NodeKey(
                         ALPHA,
                         "10.0.0.11",
                         "mCMyGhqaUu3jQVqGyqnkYpmXyfyKXPsXIZmBOnWfYVY=",
@@ -537,164 +537,164 @@ class StoredTypesTest {
                         Optional.of("Cx8kmBDKJYlQCdWnYqJX6uAQ3dZ0Qc2e0yNqzqf5kTg="));
         return Map.of(
                 "cluster.KeyRenewalAsked/1",
-                new EncryptionEvent.KeyRenewalAsked(AT, ALPHA),
+                new EncryptionEvent.KeyRenewalRequested(TIMESTAMP, ALPHA),
                 "cluster.EncryptionChosen/1",
-                new EncryptionEvent.EncryptionChosen(AT, true),
+                new EncryptionEvent.EncryptionConfigured(TIMESTAMP, true),
                 "cluster.NodeKeyTold/1",
-                new EncryptionEvent.NodeKeyTold(AT, key),
+                new EncryptionEvent.NodeKeyPublished(TIMESTAMP, key),
                 "cluster.NodeKeyForgotten/1",
-                new EncryptionEvent.NodeKeyForgotten(AT, ALPHA),
+                new EncryptionEvent.NodeKeyForgotten(TIMESTAMP, ALPHA),
                 "cluster.PortsClosed/1",
-                new EncryptionEvent.PortsClosed(AT),
+                new EncryptionEvent.PlaintextPortsClosed(TIMESTAMP),
                 "cluster.state.Encryption/1",
-                new Encryption(5, true, true, List.of(key), List.of(ALPHA)));
+                new EncryptionState(5, true, true, List.of(key), List.of(ALPHA)));
     }
 
     private static Map<String, Object> clusterSamples() {
         return Map.of(
                 "cluster.ClusterDisarmed/1",
-                new ClusterEvent.ClusterDisarmed(AT, 3, DISARMING),
+                new ClusterEvent.ClusterDisarmed(TIMESTAMP, 3, DISARM_PERIOD),
                 "cluster.ClusterArmed/1",
-                new ClusterEvent.ClusterArmed(AT, "its time is over"),
+                new ClusterEvent.ClusterArmed(TIMESTAMP, "its time is over"),
                 "cluster.LeaseTermsSet/1",
-                new ClusterEvent.LeaseTermsSet(AT, TERMS),
+                new ClusterEvent.LeaseTermsSet(TIMESTAMP, LEASE_TERMS),
                 "cluster.state.Armed/2",
-                new ClusterState.Armed(3, Optional.of(TERMS)),
+                new ClusterState.Armed(3, Optional.of(LEASE_TERMS)),
                 "cluster.state.Disarmed/2",
-                new ClusterState.Disarmed(3, DISARMING, Optional.of(TERMS)));
+                new ClusterState.Disarmed(3, DISARM_PERIOD, Optional.of(LEASE_TERMS)));
     }
 
     private static Map<String, Object> vmEventSamples() {
         return Map.ofEntries(
-                Map.entry("vm.VmCreated/2", new VmEvent.VmCreated(AT, SPEC, Desired.RUNNING)),
-                Map.entry("vm.VmCreated/3", new VmEvent.VmCreated(AT, ENDING, Desired.RUNNING)),
+                Map.entry("vm.VmCreated/2", new VmEvent.VmCreated(TIMESTAMP, FORMAT_1_SPEC, DesiredState.RUNNING)),
+                Map.entry("vm.VmCreated/3", new VmEvent.VmCreated(TIMESTAMP, FORMAT_2_SPEC, DesiredState.RUNNING)),
                 Map.entry(
-                        "vm.VmCreated/4", new VmEvent.VmCreated(AT, FULL.spec(), Desired.RUNNING)),
+                        "vm.VmCreated/4", new VmEvent.VmCreated(TIMESTAMP, FULLY_POPULATED_VM.spec(), DesiredState.RUNNING)),
                 Map.entry(
-                        "vm.DesireChanged/1", new VmEvent.DesireChanged(AT, Desired.STOPPED, true)),
-                Map.entry("vm.RevertRequested/1", new VmEvent.RevertRequested(AT, SPEC, true)),
-                Map.entry("vm.VmReverted/1", new VmEvent.VmReverted(AT)),
-                Map.entry("vm.DiskGrowthBegan/1", new VmEvent.DiskGrowthBegan(AT)),
+                        "vm.DesireChanged/1", new VmEvent.DesiredStateChanged(TIMESTAMP, DesiredState.STOPPED, true)),
+                Map.entry("vm.RevertRequested/1", new VmEvent.RevertRequested(TIMESTAMP, FORMAT_1_SPEC, true)),
+                Map.entry("vm.VmReverted/1", new VmEvent.VmReverted(TIMESTAMP)),
+                Map.entry("vm.DiskGrowthBegan/1", new VmEvent.DiskGrowthBegan(TIMESTAMP)),
                 Map.entry(
                         "vm.DiskJobBegan/1",
-                        new VmEvent.DiskJobBegan(AT, new DiskJob(DiskJob.Kind.BACKUP, RIGHT, AT))),
+                        new VmEvent.DiskJobBegan(TIMESTAMP, new DiskJob(DiskJob.Kind.BACKUP, PRIMARY_RUN_RIGHT, TIMESTAMP))),
                 Map.entry(
                         "vm.DiskJobEnded/1",
                         new VmEvent.DiskJobEnded(
-                                AT, new DiskJob(DiskJob.Kind.SNAPSHOT, RIGHT, AT))),
-                Map.entry("vm.DiskGrowthEnded/1", new VmEvent.DiskGrowthEnded(AT)),
-                Map.entry("vm.MoveAsked/1", new VmEvent.MoveAsked(AT, Optional.of(ALPHA))),
-                Map.entry("vm.PlacementTried/1", new VmEvent.PlacementTried(AT, ALPHA, REFUSALS)),
-                Map.entry("vm.NoServerFound/1", new VmEvent.NoServerFound(AT, REFUSALS)),
-                Map.entry("vm.RightGranted/1", new VmEvent.RightGranted(AT, RIGHT)),
-                Map.entry("vm.VmStarted/1", new VmEvent.VmStarted(AT, RIGHT, "pid 4711")),
+                                TIMESTAMP, new DiskJob(DiskJob.Kind.SNAPSHOT, PRIMARY_RUN_RIGHT, TIMESTAMP))),
+                Map.entry("vm.DiskGrowthEnded/1", new VmEvent.DiskGrowthEnded(TIMESTAMP)),
+                Map.entry("vm.MoveAsked/1", new VmEvent.MigrationRequested(TIMESTAMP, Optional.of(ALPHA))),
+                Map.entry("vm.PlacementTried/1", new VmEvent.PlacementTried(TIMESTAMP, ALPHA, PLACEMENT_REFUSALS)),
+                Map.entry("vm.NoServerFound/1", new VmEvent.NoServerFound(TIMESTAMP, PLACEMENT_REFUSALS)),
+                Map.entry("vm.RightGranted/1", new VmEvent.RunRightGranted(TIMESTAMP, PRIMARY_RUN_RIGHT)),
+                Map.entry("vm.VmStarted/1", new VmEvent.VmStarted(TIMESTAMP, PRIMARY_RUN_RIGHT, "pid 4711")),
                 Map.entry(
                         "vm.StopBegan/1",
-                        new VmEvent.StopBegan(AT, RIGHT, true, false, "as desired")),
+                        new VmEvent.StopBegan(TIMESTAMP, PRIMARY_RUN_RIGHT, true, false, "as desired")),
                 Map.entry(
-                        "vm.ReplicaEnded/1", new VmEvent.ReplicaEnded(AT, RIGHT, "signal 9", true)),
-                Map.entry("vm.StartFailed/1", new VmEvent.StartFailed(AT, RIGHT, "no image", true)),
-                Map.entry("vm.GuestSwitchedOff/1", new VmEvent.GuestSwitchedOff(AT, RIGHT)),
+                        "vm.ReplicaEnded/1", new VmEvent.ReplicaEnded(TIMESTAMP, PRIMARY_RUN_RIGHT, "signal 9", true)),
+                Map.entry("vm.StartFailed/1", new VmEvent.StartFailed(TIMESTAMP, PRIMARY_RUN_RIGHT, "no image", true)),
+                Map.entry("vm.GuestSwitchedOff/1", new VmEvent.GuestPoweredOff(TIMESTAMP, PRIMARY_RUN_RIGHT)),
                 Map.entry(
                         "vm.TroubleBegan/1",
-                        new VmEvent.TroubleBegan(AT, RIGHT, "its disk 'data' has no room")),
-                Map.entry("vm.TroubleEnded/1", new VmEvent.TroubleEnded(AT, RIGHT)),
+                        new VmEvent.ProblemBegan(TIMESTAMP, PRIMARY_RUN_RIGHT, "its disk 'data' has no room")),
+                Map.entry("vm.TroubleEnded/1", new VmEvent.ProblemEnded(TIMESTAMP, PRIMARY_RUN_RIGHT)),
                 Map.entry(
                         "vm.BackOffBegan/1",
-                        new VmEvent.BackOffBegan(AT, RIGHT, Duration.ofSeconds(2))),
-                Map.entry("vm.VmSettled/1", new VmEvent.VmSettled(AT, new Epoch(7))),
+                        new VmEvent.BackOffBegan(TIMESTAMP, PRIMARY_RUN_RIGHT, Duration.ofSeconds(2))),
+                Map.entry("vm.VmSettled/1", new VmEvent.VmStabilized(TIMESTAMP, new Epoch(7))),
                 Map.entry(
                         "vm.FailoverBegan/1",
-                        new VmEvent.FailoverBegan(AT, 2, "alpha is lost", RIGHT, true)),
+                        new VmEvent.FailoverBegan(TIMESTAMP, 2, "alpha is lost", PRIMARY_RUN_RIGHT, true)),
                 Map.entry(
-                        "vm.FailoverAdvanced/1", new VmEvent.FailoverAdvanced(AT, REPORT.steps())),
-                Map.entry("vm.LossProved/1", new VmEvent.LossProved(AT, RIGHT, PROOF)),
-                Map.entry("vm.FailoverEnded/1", new VmEvent.FailoverEnded(AT, REPORT)),
-                Map.entry("vm.VmStopped/1", new VmEvent.VmStopped(AT)),
-                Map.entry("vm.SpecChanged/1", new VmEvent.SpecChanged(AT, ENDING)),
-                Map.entry("vm.SpecChanged/2", new VmEvent.SpecChanged(AT, FULL.spec())),
+                        "vm.FailoverAdvanced/1", new VmEvent.FailoverAdvanced(TIMESTAMP, FAILOVER.steps())),
+                Map.entry("vm.LossProved/1", new VmEvent.LossProved(TIMESTAMP, PRIMARY_RUN_RIGHT, FENCING_PROOF)),
+                Map.entry("vm.FailoverEnded/1", new VmEvent.FailoverEnded(TIMESTAMP, FAILOVER)),
+                Map.entry("vm.VmStopped/1", new VmEvent.VmStopped(TIMESTAMP)),
+                Map.entry("vm.SpecChanged/1", new VmEvent.SpecChanged(TIMESTAMP, FORMAT_2_SPEC)),
+                Map.entry("vm.SpecChanged/2", new VmEvent.SpecChanged(TIMESTAMP, FULLY_POPULATED_VM.spec())),
                 Map.entry(
                         "vm.DisksInherited/1",
-                        new VmEvent.DisksInherited(AT, REMAINS, Optional.of(WEB))),
+                        new VmEvent.DisksInherited(TIMESTAMP, ORPHANED_DISKS, Optional.of(WEB))),
                 Map.entry(
                         "vm.DisksInherited/2",
-                        new VmEvent.DisksInherited(AT, REMAINS, Optional.of(WEB))),
-                Map.entry("vm.VmDeleted/1", new VmEvent.VmDeleted(AT, new Epoch(7))));
+                        new VmEvent.DisksInherited(TIMESTAMP, ORPHANED_DISKS, Optional.of(WEB))),
+                Map.entry("vm.VmDeleted/1", new VmEvent.VmDeleted(TIMESTAMP, new Epoch(7))));
     }
 
-    private static Map<String, Object> pairEventSamples() {
+    private static Map<String, Object> replicationEventSamples() {
         return Map.ofEntries(
-                Map.entry("vm.LevelChanged/1", new VmEvent.LevelChanged(AT, Level.SYSTEM)),
+                Map.entry("vm.LevelChanged/1", new VmEvent.LevelChanged(TIMESTAMP, ProtectionLevel.SYSTEM)),
                 Map.entry(
                         "vm.PairingTried/2",
                         new VmEvent.PairingTried(
-                                AT, BRAVO, REFUSALS, Optional.of(CopyStage.MIRROR))),
-                Map.entry("vm.NoPartnerFound/1", new VmEvent.NoPartnerFound(AT, REFUSALS)),
-                Map.entry("vm.PairGranted/1", new VmEvent.PairGranted(AT, RIGHT, SECONDARY)),
+                                TIMESTAMP, BRAVO, PLACEMENT_REFUSALS, Optional.of(SyncStage.MIRROR))),
+                Map.entry("vm.NoPartnerFound/1", new VmEvent.NoPeerFound(TIMESTAMP, PLACEMENT_REFUSALS)),
+                Map.entry("vm.PairGranted/1", new VmEvent.PairGranted(TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT)),
                 Map.entry(
                         "vm.RaiseProgressed/1",
-                        new VmEvent.RaiseProgressed(AT, SECONDARY, CopyStage.DISKS, 30)),
+                        new VmEvent.SyncProgressed(TIMESTAMP, SECONDARY_RUN_RIGHT, SyncStage.DISKS, 30)),
                 Map.entry(
-                        "vm.LockstepReached/1", new VmEvent.LockstepReached(AT, RIGHT, SECONDARY)),
+                        "vm.LockstepReached/1", new VmEvent.LockstepReached(TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT)),
                 Map.entry(
                         "vm.PairEnded/1",
-                        new VmEvent.PairEnded(AT, RIGHT, SECONDARY, "its QEMU ended", true)),
+                        new VmEvent.PairAborted(TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT, "its QEMU ended", true)),
                 Map.entry(
                         "vm.SoloGranted/1",
-                        new VmEvent.SoloGranted(AT, SECONDARY, RIGHT, "alpha is lost")),
-                Map.entry("vm.SoloReached/1", new VmEvent.SoloReached(AT, SECONDARY)),
+                        new VmEvent.SoloGranted(TIMESTAMP, SECONDARY_RUN_RIGHT, PRIMARY_RUN_RIGHT, "alpha is lost")),
+                Map.entry("vm.SoloReached/1", new VmEvent.SoloReached(TIMESTAMP, SECONDARY_RUN_RIGHT)),
                 Map.entry(
                         "vm.PairLost/1",
-                        new VmEvent.PairLost(AT, RIGHT, SECONDARY, "both are lost")),
-                Map.entry("vm.MirrorReached/1", new VmEvent.MirrorReached(AT, RIGHT, SECONDARY)),
+                        new VmEvent.PairLost(TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT, "both are lost")),
+                Map.entry("vm.MirrorReached/1", new VmEvent.MirrorReached(TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT)),
                 Map.entry(
                         "vm.MirrorEnded/1",
-                        new VmEvent.MirrorEnded(AT, RIGHT, SECONDARY, "signal 9")),
+                        new VmEvent.MirrorEnded(TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT, "signal 9")),
                 Map.entry(
                         "vm.OwnDiskLeft/1",
-                        new VmEvent.OwnDiskLeft(AT, RIGHT, SECONDARY, "disk root failed: EIO")),
-                Map.entry("vm.LoserEnded/1", new VmEvent.LoserEnded(AT, RIGHT, "killed")));
+                        new VmEvent.LocalDisksOutdated(TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT, "disk root failed: EIO")),
+                Map.entry("vm.LoserEnded/1", new VmEvent.LoserEnded(TIMESTAMP, PRIMARY_RUN_RIGHT, "killed")));
     }
 
     private static Map<String, Object> vmStateSamples() {
         var samples = new HashMap<String, Object>();
         samples.put("vm.state.Absent/1", new VmState.Absent(new Epoch(7)));
-        var absent = new VmState.Absent(new Epoch(7), List.of(REMAINS));
+        var absent = new VmState.Absent(new Epoch(7), List.of(ORPHANED_DISKS));
         samples.put("vm.state.Absent/2", absent);
         samples.put("vm.state.Absent/3", absent);
-        samples.putAll(statesOf(VM, 4));
-        samples.putAll(statesOf(TROUBLED, 5));
-        samples.putAll(statesOf(FULL, 6));
+        samples.putAll(statesOf(FORMAT_1_VM, 4));
+        samples.putAll(statesOf(FORMAT_2_VM, 5));
+        samples.putAll(statesOf(FULLY_POPULATED_VM, 6));
         return samples;
     }
 
     /**
-     * @param pairs the version of the states of two servers, which came later than the others
+     * @param pairStateVersion the version of the states of two servers, which came later than the others
      */
-    private static Map<String, Object> statesOf(Vm vm, int pairs) {
-        int others = pairs + 1;
+    private static Map<String, Object> statesOf(Vm vm, int pairStateVersion) {
+        int version = pairStateVersion + 1;
         return Map.ofEntries(
-                Map.entry("vm.state.Stopped/" + others, new VmState.Stopped(vm)),
-                Map.entry("vm.state.Waiting/" + others, new VmState.Waiting(vm, REFUSALS)),
-                Map.entry("vm.state.Placing/" + others, new VmState.Placing(vm, BRAVO, REFUSALS)),
-                Map.entry("vm.state.Starting/" + others, new VmState.Starting(vm, RIGHT)),
-                Map.entry("vm.state.Running/" + others, new VmState.Running(vm, RIGHT)),
+                Map.entry("vm.state.Stopped/" + version, new VmState.Stopped(vm)),
+                Map.entry("vm.state.Waiting/" + version, new VmState.Waiting(vm, PLACEMENT_REFUSALS)),
+                Map.entry("vm.state.Placing/" + version, new VmState.Placing(vm, BRAVO, PLACEMENT_REFUSALS)),
+                Map.entry("vm.state.Starting/" + version, new VmState.Starting(vm, PRIMARY_RUN_RIGHT)),
+                Map.entry("vm.state.Running/" + version, new VmState.Running(vm, PRIMARY_RUN_RIGHT)),
                 Map.entry(
-                        "vm.state.Stopping/" + others,
-                        new VmState.Stopping(vm, RIGHT, true, false)),
-                Map.entry("vm.state.FailingOver/" + others, new VmState.FailingOver(vm, RIGHT)),
+                        "vm.state.Stopping/" + version,
+                        new VmState.Stopping(vm, PRIMARY_RUN_RIGHT, true, false)),
+                Map.entry("vm.state.FailingOver/" + version, new VmState.FailingOver(vm, PRIMARY_RUN_RIGHT)),
                 Map.entry(
-                        "vm.state.BackingOff/" + others,
-                        new VmState.BackingOff(vm, RIGHT, Duration.ofSeconds(2))),
+                        "vm.state.BackingOff/" + version,
+                        new VmState.BackingOff(vm, PRIMARY_RUN_RIGHT, Duration.ofSeconds(2))),
                 Map.entry(
-                        "vm.state.Pairing/" + others,
-                        new VmState.Pairing(vm, RIGHT, BRAVO, REFUSALS, CopyStage.MIRROR)),
+                        "vm.state.Pairing/" + version,
+                        new VmState.Pairing(vm, PRIMARY_RUN_RIGHT, BRAVO, PLACEMENT_REFUSALS, SyncStage.MIRROR)),
                 Map.entry(
-                        "vm.state.Raising/" + pairs,
-                        new VmState.Copying(vm, RIGHT, SECONDARY, CopyStage.MEMORY, 40)),
-                Map.entry("vm.state.Lockstep/" + pairs, new VmState.Lockstep(vm, RIGHT, SECONDARY)),
+                        "vm.state.Raising/" + pairStateVersion,
+                        new VmState.Syncing(vm, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT, SyncStage.MEMORY, 40)),
+                Map.entry("vm.state.Lockstep/" + pairStateVersion, new VmState.Lockstep(vm, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT)),
                 Map.entry(
-                        "vm.state.GoingSolo/" + pairs,
-                        new VmState.GoingSolo(vm, SECONDARY, RIGHT)));
+                        "vm.state.GoingSolo/" + pairStateVersion,
+                        new VmState.GoingSolo(vm, SECONDARY_RUN_RIGHT, PRIMARY_RUN_RIGHT)));
     }
 }

@@ -47,58 +47,58 @@ import org.junit.jupiter.api.io.TempDir;
  */
 class AcknowledgedEntriesTest {
     private static final int ROUNDS = 5;
-    private static final Duration PATIENCE = Duration.ofMinutes(1);
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
     /** Takes a while to be written, and is less than a voter takes at once. */
-    private static final int LARGE = 4_000_000;
+    private static final int LARGE_BYTES = 4_000_000;
 
-    private static final int SMALL = 100;
+    private static final int SMALL_BYTES = 100;
     private static final long NOTHING_COMMITTED = RaftLog.INVALID_LOG_INDEX;
 
     /** The answer to an append, and what the voter had when it came. */
-    private record Answer(AppendEntriesReplyProto reply, long end, long flushed) {}
+    private record AppendOutcome(AppendEntriesReplyProto reply, long nextIndex, long flushedIndex) {}
 
-    private final List<ServerSocket> silent = new ArrayList<>();
+    private final List<ServerSocket> unresponsiveSockets = new ArrayList<>();
     private RaftServer voter;
     private RaftServer.Division division;
     private RaftLog log;
-    private ManagedChannel wire;
+    private ManagedChannel channel;
 
     @BeforeEach
-    void start(@TempDir Path folder) throws Exception {
-        var settings = Peers.planned(folder, 3, tuned -> tuned).settings("c");
+    void start(@TempDir Path directory) throws Exception {
+        var settings = TestVoters.createUnstarted(directory, 3, defaults -> defaults).settings("c");
         var address = Objects.requireNonNull(settings.voters().get("c"));
         int port = port(address);
         // Whoever asks them for a vote waits for an answer that does not come.
         for (var leader : List.of("a", "b")) {
-            silent.add(
+            unresponsiveSockets.add(
                     new ServerSocket(
                             port(Objects.requireNonNull(settings.voters().get(leader))),
                             0,
                             InetAddress.getLoopbackAddress()));
         }
-        var voice = new VoterVoice();
-        voice.give();
+        var permit = new VotingPermit();
+        permit.grant();
         voter =
                 RaftServer.newBuilder()
                         .setServerId(RaftPeerId.valueOf("c"))
                         .setGroup(RatisConfig.group(settings))
-                        .setProperties(RatisConfig.server(settings, "127.0.0.1", port))
-                        .setParameters(VoterRpc.parameters(voice))
+                        .setProperties(RatisConfig.serverProperties(settings, "127.0.0.1", port))
+                        .setParameters(VoterRpc.parameters(permit))
                         .setStateMachine(new BaseStateMachine())
                         .setOption(RaftStorage.StartupOption.FORMAT)
                         .build();
         voter.start();
         division = voter.getDivision(RatisConfig.GROUP);
         log = division.getRaftLog();
-        wire = Grpc.newChannelBuilder(address, InsecureChannelCredentials.create()).build();
+        channel = Grpc.newChannelBuilder(address, InsecureChannelCredentials.create()).build();
     }
 
     @AfterEach
     void stop() throws Exception {
-        wire.shutdownNow();
+        channel.shutdownNow();
         voter.close();
-        for (var socket : silent) {
+        for (var socket : unresponsiveSockets) {
             socket.close();
         }
     }
@@ -108,44 +108,44 @@ class AcknowledgedEntriesTest {
     }
 
     @Test
-    void aLongerListOfTheSameEntriesIsStoredWhole() throws Exception {
-        for (int first = 0; first < 2 * ROUNDS; first += 2) {
-            var writing = send("a", 1, first, LARGE);
-            awaitBegun(first);
+    void storesAllEntriesWhenLongerBatchOverlapsPendingBatch() throws Exception {
+        for (int firstIndex = 0; firstIndex < 2 * ROUNDS; firstIndex += 2) {
+            var pendingAppend = send("a", 1, firstIndex, LARGE_BYTES);
+            awaitInMemory(firstIndex);
 
-            var longer = send("a", 1, first, LARGE, SMALL);
+            var longerAppend = send("a", 1, firstIndex, LARGE_BYTES, SMALL_BYTES);
 
-            assertThat(stored(longer).end()).isEqualTo(first + 2);
-            stored(writing);
+            assertThat(awaitSuccess(longerAppend).nextIndex()).isEqualTo(firstIndex + 2);
+            awaitSuccess(pendingAppend);
         }
     }
 
     @Test
-    void theEntriesOfANewLeaderReplaceThoseOfTheOldOne() throws Exception {
-        for (int first = 0; first < ROUNDS; first++) {
+    void newLeaderEntriesReplaceOldLeaderEntries() throws Exception {
+        for (int firstIndex = 0; firstIndex < ROUNDS; firstIndex++) {
             // Odd terms are a's, even ones b's.
-            long term = 2 * first + 1;
-            var old = send("a", term, first, LARGE);
-            awaitBegun(first);
+            long term = 2 * firstIndex + 1;
+            var oldAppend = send("a", term, firstIndex, LARGE_BYTES);
+            awaitInMemory(firstIndex);
 
-            stored(send("b", term + 1, first, SMALL));
+            awaitSuccess(send("b", term + 1, firstIndex, SMALL_BYTES));
 
-            assertThat(log.getTermIndex(first).getTerm()).isEqualTo(term + 1);
+            assertThat(log.getTermIndex(firstIndex).getTerm()).isEqualTo(term + 1);
             // Acknowledged before, or not at all.
-            old.handle((_, _) -> true).get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+            oldAppend.handle((_, _) -> true).get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         }
     }
 
     @Test
-    void anEntryThatIsSentAgainIsOnTheDiskBeforeItIsAcknowledged() throws Exception {
-        for (int first = 0; first < 2 * ROUNDS; first += 2) {
-            var writing = send("a", 1, first, LARGE, SMALL);
-            awaitBegun(first + 1);
+    void flushesResentEntryBeforeAcknowledging() throws Exception {
+        for (int firstIndex = 0; firstIndex < 2 * ROUNDS; firstIndex += 2) {
+            var pendingAppend = send("a", 1, firstIndex, LARGE_BYTES, SMALL_BYTES);
+            awaitInMemory(firstIndex + 1);
 
-            var again = send("a", 1, first + 1, SMALL);
+            var resentAppend = send("a", 1, firstIndex + 1, SMALL_BYTES);
 
-            assertThat(stored(again).flushed()).isGreaterThanOrEqualTo(first + 1);
-            stored(writing);
+            assertThat(awaitSuccess(resentAppend).flushedIndex()).isGreaterThanOrEqualTo(firstIndex + 1);
+            awaitSuccess(pendingAppend);
         }
     }
 
@@ -154,19 +154,19 @@ class AcknowledgedEntriesTest {
      * one may ask it for its vote, and must not get it and leave the entry acknowledged.
      */
     @Test
-    void anEntryIsNotAcknowledgedAfterAVoteForANewerLeader() throws Exception {
+    void doesNotAcknowledgeEntryAfterVotingInNewerTerm() throws Exception {
         for (int round = 0; round < ROUNDS; round++) {
-            await().atMost(PATIENCE).until(() -> division.getInfo().isCandidate());
+            await().atMost(TIMEOUT).until(() -> division.getInfo().isCandidate());
             long term = division.getInfo().getCurrentTerm() + 1;
-            var last = Optional.ofNullable(log.getLastEntryTermIndex());
+            var lastEntry = Optional.ofNullable(log.getLastEntryTermIndex());
 
-            var late = send("b", term, (int) log.getNextIndex(), SMALL);
-            awaitAtOnce(() -> division.getInfo().getCurrentTerm() == term);
-            boolean granted = votesFor("a", term + 1, last);
+            var lateAppend = send("b", term, (int) log.getNextIndex(), SMALL_BYTES);
+            spinUntil(() -> division.getInfo().getCurrentTerm() == term);
+            boolean granted = grantsVoteTo("a", term + 1, lastEntry);
 
             boolean acknowledged =
-                    late.handle((answer, _) -> answer != null && isSuccess(answer))
-                            .get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+                    lateAppend.handle((outcome, _) -> outcome != null && isSuccess(outcome))
+                            .get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
             assertThat(granted && acknowledged).isFalse();
         }
     }
@@ -176,118 +176,118 @@ class AcknowledgedEntriesTest {
      * its own in that place.
      */
     @Test
-    void aHeartbeatCommitsNoEntryThatTheLeaderDoesNotHave() throws Exception {
-        stored(send("a", 1, 0, SMALL));
+    void heartbeatDoesNotCommitEntryThatLeaderLacks() throws Exception {
+        awaitSuccess(send("a", 1, 0, SMALL_BYTES));
 
-        stored(send(committed(0, request("b", 2, 0))));
+        awaitSuccess(send(withCommitIndex(0, request("b", 2, 0))));
 
         assertThat(log.getLastCommittedIndex()).isEqualTo(NOTHING_COMMITTED);
-        stored(send("b", 2, 0, SMALL));
+        awaitSuccess(send("b", 2, 0, SMALL_BYTES));
         assertThat(log.getTermIndex(0).getTerm()).isEqualTo(2);
     }
 
     /** The same with a second entry, while the second leader begins with one that all have. */
     @Test
-    void entriesThatALeaderSendsDoNotCommitTheOneAfterThem() throws Exception {
-        stored(send("a", 1, 0, SMALL, SMALL));
+    void appendDoesNotCommitEntryBeyondItsBatch() throws Exception {
+        awaitSuccess(send("a", 1, 0, SMALL_BYTES, SMALL_BYTES));
 
-        var first = request("b", 1, 0, SMALL).toBuilder().setLeaderTerm(2).build();
-        stored(send(committed(1, first)));
+        var firstRequest = request("b", 1, 0, SMALL_BYTES).toBuilder().setLeaderTerm(2).build();
+        awaitSuccess(send(withCommitIndex(1, firstRequest)));
 
         assertThat(log.getLastCommittedIndex()).isZero();
-        stored(send("b", 2, 1, SMALL));
+        awaitSuccess(send("b", 2, 1, SMALL_BYTES));
         assertThat(log.getTermIndex(1).getTerm()).isEqualTo(2);
     }
 
-    private static AppendEntriesRequestProto committed(
+    private static AppendEntriesRequestProto withCommitIndex(
             long index, AppendEntriesRequestProto request) {
         return request.toBuilder().setLeaderCommit(index).build();
     }
 
-    private boolean votesFor(String candidate, long term, Optional<TermIndex> last) {
+    private boolean grantsVoteTo(String candidate, long term, Optional<TermIndex> lastEntry) {
         var request =
                 RequestVoteRequestProto.newBuilder()
-                        .setServerRequest(from(candidate))
+                        .setServerRequest(requestHeader(candidate))
                         .setCandidateTerm(term);
-        last.ifPresent(entry -> request.setCandidateLastEntry(entry.toProto()));
-        return RaftServerProtocolServiceGrpc.newBlockingStub(wire)
-                .withDeadlineAfter(PATIENCE.toSeconds(), TimeUnit.SECONDS)
+        lastEntry.ifPresent(entry -> request.setCandidateLastEntry(entry.toProto()));
+        return RaftServerProtocolServiceGrpc.newBlockingStub(channel)
+                .withDeadlineAfter(TIMEOUT.toSeconds(), TimeUnit.SECONDS)
                 .requestVote(request.build())
                 .getServerReply()
                 .getSuccess();
     }
 
-    private static boolean isSuccess(Answer answer) {
-        return answer.reply().getResult() == AppendResult.SUCCESS;
+    private static boolean isSuccess(AppendOutcome outcome) {
+        return outcome.reply().getResult() == AppendResult.SUCCESS;
     }
 
     /** Until an entry is in the log's memory; it is not on the disk by that. */
-    private void awaitBegun(int index) {
-        awaitAtOnce(() -> log.getNextIndex() > index);
+    private void awaitInMemory(int index) {
+        spinUntil(() -> log.getNextIndex() > index);
     }
 
-    private static void awaitAtOnce(Callable<Boolean> condition) {
-        await().atMost(PATIENCE)
+    private static void spinUntil(Callable<Boolean> condition) {
+        await().atMost(TIMEOUT)
                 .pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofNanos(1))
                 .until(condition);
     }
 
-    private static Answer stored(CompletableFuture<Answer> coming) throws Exception {
-        var answer = coming.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
-        assertThat(isSuccess(answer)).isTrue();
-        return answer;
+    private static AppendOutcome awaitSuccess(CompletableFuture<AppendOutcome> future) throws Exception {
+        var outcome = future.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+        assertThat(isSuccess(outcome)).isTrue();
+        return outcome;
     }
 
-    private CompletableFuture<Answer> send(String leader, long term, int first, int... sizes) {
-        return send(request(leader, term, first, sizes));
+    private CompletableFuture<AppendOutcome> send(String leader, long term, int firstIndex, int... sizes) {
+        return send(request(leader, term, firstIndex, sizes));
     }
 
     /** Each on a stream of its own, as after a broken connection. */
-    private CompletableFuture<Answer> send(AppendEntriesRequestProto request) {
-        var answer = new CompletableFuture<Answer>();
+    private CompletableFuture<AppendOutcome> send(AppendEntriesRequestProto request) {
+        var outcome = new CompletableFuture<AppendOutcome>();
         var requests =
-                RaftServerProtocolServiceGrpc.newStub(wire)
+                RaftServerProtocolServiceGrpc.newStub(channel)
                         .appendEntries(
                                 new StreamObserver<>() {
                                     @Override
                                     public void onNext(AppendEntriesReplyProto reply) {
-                                        long flushed = log.getFlushIndex();
-                                        answer.complete(
-                                                new Answer(reply, log.getNextIndex(), flushed));
+                                        long flushedIndex = log.getFlushIndex();
+                                        outcome.complete(
+                                                new AppendOutcome(reply, log.getNextIndex(), flushedIndex));
                                     }
 
                                     @Override
-                                    public void onError(Throwable why) {
-                                        answer.completeExceptionally(why);
+                                    public void onError(Throwable failure) {
+                                        outcome.completeExceptionally(failure);
                                     }
 
                                     @Override
                                     public void onCompleted() {
-                                        answer.cancel(false);
+                                        outcome.cancel(false);
                                     }
                                 });
         requests.onNext(request);
-        return answer;
+        return outcome;
     }
 
-    private AppendEntriesRequestProto request(String leader, long term, int first, int... sizes) {
+    private AppendEntriesRequestProto request(String leader, long term, int firstIndex, int... sizes) {
         var request =
                 AppendEntriesRequestProto.newBuilder()
-                        .setServerRequest(from(leader))
+                        .setServerRequest(requestHeader(leader))
                         .setLeaderTerm(term)
                         .setLeaderCommit(NOTHING_COMMITTED);
-        if (first > 0) {
+        if (firstIndex > 0) {
             request.setPreviousLog(
                     TermIndexProto.newBuilder()
-                            .setIndex(first - 1)
-                            .setTerm(log.getTermIndex(first - 1).getTerm()));
+                            .setIndex(firstIndex - 1)
+                            .setTerm(log.getTermIndex(firstIndex - 1).getTerm()));
         }
         for (int i = 0; i < sizes.length; i++) {
             request.addEntries(
                     LogEntryProto.newBuilder()
                             .setTerm(term)
-                            .setIndex(first + i)
+                            .setIndex(firstIndex + i)
                             .setStateMachineLogEntry(
                                     StateMachineLogEntryProto.newBuilder()
                                             .setClientId(ClientId.emptyClientId().toByteString())
@@ -296,7 +296,7 @@ class AcknowledgedEntriesTest {
         return request.build();
     }
 
-    private static RaftRpcRequestProto from(String name) {
+    private static RaftRpcRequestProto requestHeader(String name) {
         return RaftRpcRequestProto.newBuilder()
                 .setRequestorId(ByteString.copyFromUtf8(name))
                 .setReplyId(ByteString.copyFromUtf8("c"))

@@ -1,7 +1,7 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.Peers.event;
-import static dev.belay.persistence.raft.Peers.get;
+import static dev.belay.persistence.raft.TestVoters.event;
+import static dev.belay.persistence.raft.TestVoters.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -18,35 +18,35 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /** A voter that was away, or whose store is lost, comes to hold everything again. */
 @Execution(ExecutionMode.CONCURRENT)
 class CatchUpTest {
-    private static final int THRESHOLD = 20;
+    private static final int SNAPSHOT_THRESHOLD = 20;
 
-    @TempDir Path folder;
+    @TempDir Path directory;
 
-    private Peers start() {
-        return Peers.start(folder, 3, settings -> settings.withSnapshotThreshold(THRESHOLD));
+    private TestVoters start() {
+        return TestVoters.start(directory, 3, settings -> settings.withSnapshotThreshold(SNAPSHOT_THRESHOLD));
     }
 
     private static void write(RaftJournal journal, long from, long to) {
         LongStream.rangeClosed(from, to)
                 .forEach(i ->
                         assertThat(get(journal.append(event("vm|a", i, "e" + i))))
-                                .isEqualTo(new Reply.Done()));
+                                .isEqualTo(new JournalReply.Done()));
     }
 
-    private static void assertHistory(RaftJournal journal, long upTo) {
-        await().atMost(Peers.LONG).until(() -> journal.newestOffset() == upTo);
+    private static void assertHistory(RaftJournal journal, long lastOffset) {
+        await().atMost(TestVoters.TIMEOUT).until(() -> journal.newestOffset() == lastOffset);
         var entries = get(journal.history(new Query.History(1, 1000, 1 << 27)));
         assertThat(entries)
                 .extracting(HistoryEntry::offset)
-                .containsExactlyElementsOf(LongStream.rangeClosed(1, upTo).boxed().toList());
+                .containsExactlyElementsOf(LongStream.rangeClosed(1, lastOffset).boxed().toList());
     }
 
-    private Path store(String name) {
-        return folder.resolve(name).resolve("store").resolve("journal.mv");
+    private Path storeFile(String name) {
+        return directory.resolve(name).resolve("store").resolve("journal.mv");
     }
 
-    private long snapshots(String name) {
-        try (var files = Files.walk(folder.resolve(name).resolve("raft"))) {
+    private long snapshotCount(String name) {
+        try (var files = Files.walk(directory.resolve(name).resolve("raft"))) {
             return files.filter(file -> file.toString().matches(".*/snapshot\\.\\d+_\\d+")).count();
         } catch (IOException | java.io.UncheckedIOException e) {
             return 0;
@@ -55,7 +55,7 @@ class CatchUpTest {
 
     /** Index of the oldest entry in the voter's Raft log. */
     private long firstLogIndex(String name) throws IOException {
-        try (var files = Files.walk(folder.resolve(name).resolve("raft"))) {
+        try (var files = Files.walk(directory.resolve(name).resolve("raft"))) {
             return files.map(file -> String.valueOf(file.getFileName()))
                     .filter(file -> file.startsWith("log_"))
                     .map(file -> file.replaceFirst("log_(inprogress_)?", ""))
@@ -69,75 +69,75 @@ class CatchUpTest {
     }
 
     @Test
-    void aVoterThatWasAwayInstallsASnapshotAndItsFeedHasEverything() throws IOException {
-        try (var peers = start()) {
-            peers.leader();
-            write(peers.journal("a"), 1, 5);
-            peers.stop("c");
+    void laggingVoterInstallsSnapshotAndHasFullHistory() throws IOException {
+        try (var voters = start()) {
+            voters.awaitLeader();
+            write(voters.journal("a"), 1, 5);
+            voters.stop("c");
             // Ratis drops its log in files of 8 MiB.
-            var big = new byte[250_000];
+            var largePayload = new byte[250_000];
             for (long i = 6; i <= 50; i++) {
-                assertThat(get(peers.journal("a").append(event("vm|a", i, big))))
-                        .isEqualTo(new Reply.Done());
+                assertThat(get(voters.journal("a").append(event("vm|a", i, largePayload))))
+                        .isEqualTo(new JournalReply.Done());
             }
-            await().atMost(Peers.LONG)
+            await().atMost(TestVoters.TIMEOUT)
                     .until(() -> {
-                        write(peers.journal("a"), high(peers) + 1, high(peers) + 1);
+                        write(voters.journal("a"), highestSequenceNr(voters) + 1, highestSequenceNr(voters) + 1);
                         return firstLogIndex("a") > 0 && firstLogIndex("b") > 0;
                     });
-            long written = high(peers);
+            long eventCount = highestSequenceNr(voters);
 
-            var back = peers.start("c");
+            var restartedVoter = voters.start("c");
 
-            assertHistory(back, written);
+            assertHistory(restartedVoter, eventCount);
             assertThat(firstLogIndex("c")).as("a log that begins after a snapshot").isPositive();
             // And it is a full voter again: it carries a majority with b alone.
-            peers.stop("a");
-            write(back, written + 1, written + 5);
-            assertHistory(back, written + 5);
-            assertThat(peers.fatal).isEmpty();
+            voters.stop("a");
+            write(restartedVoter, eventCount + 1, eventCount + 5);
+            assertHistory(restartedVoter, eventCount + 5);
+            assertThat(voters.fatalErrors).isEmpty();
         }
     }
 
-    private static long high(Peers peers) {
-        return get(peers.journal("a").highest("vm|a"));
+    private static long highestSequenceNr(TestVoters voters) {
+        return get(voters.journal("a").highestSequenceNr("vm|a"));
     }
 
     @Test
-    void aDamagedOrMissingStoreIsMadeAnew() throws IOException {
-        try (var peers = start()) {
-            peers.leader();
-            write(peers.journal("a"), 1, 70);
-            await().atMost(Peers.LONG)
-                    .until(() -> peers.names().stream().allMatch(name -> snapshots(name) > 0));
-            peers.stopAll();
-            Files.delete(store("a"));
-            Files.write(store("b"), new byte[100], StandardOpenOption.TRUNCATE_EXISTING);
+    void rebuildsDamagedOrMissingStore() throws IOException {
+        try (var voters = start()) {
+            voters.awaitLeader();
+            write(voters.journal("a"), 1, 70);
+            await().atMost(TestVoters.TIMEOUT)
+                    .until(() -> voters.names().stream().allMatch(name -> snapshotCount(name) > 0));
+            voters.stopAll();
+            Files.delete(storeFile("a"));
+            Files.write(storeFile("b"), new byte[100], StandardOpenOption.TRUNCATE_EXISTING);
             // As if the machine of c had lost its power while the store was open.
-            Files.writeString(store("c").resolveSibling("opened-at-boot"), "another boot");
-            peers.names().forEach(peers::start);
+            Files.writeString(storeFile("c").resolveSibling("opened-at-boot"), "another boot");
+            voters.names().forEach(voters::start);
 
-            for (var name : peers.names()) {
-                assertHistory(peers.journal(name), 70);
+            for (var name : voters.names()) {
+                assertHistory(voters.journal(name), 70);
             }
-            assertThat(store("b").resolveSibling("journal.mv.damaged")).exists();
-            assertThat(store("c").resolveSibling("journal.mv.damaged")).exists();
-            write(peers.journal("a"), 71, 75);
-            assertHistory(peers.journal("b"), 75);
-            assertThat(peers.fatal).isEmpty();
+            assertThat(storeFile("b").resolveSibling("journal.mv.damaged")).exists();
+            assertThat(storeFile("c").resolveSibling("journal.mv.damaged")).exists();
+            write(voters.journal("a"), 71, 75);
+            assertHistory(voters.journal("b"), 75);
+            assertThat(voters.fatalErrors).isEmpty();
         }
     }
 
     @Test
-    void aNodeWithoutAVoteReadsAndWritesThroughTheVoters() throws IOException {
-        try (var peers = start();
-                var outside = RaftJournal.start(peers.settings("outside"), peers.fatal::add)) {
-            peers.leader();
-            write(outside, 1, 3);
-            assertHistory(outside, 3);
-            assertThat(outside.leader()).isPresent();
-            assertThat(outside.isLeader()).isFalse();
-            assertThat(outside.quorumSeenWithin(Peers.LONG)).isTrue();
+    void nonVoterReadsAndWritesThroughVoters() throws IOException {
+        try (var voters = start();
+                var nonVoter = RaftJournal.start(voters.settings("outside"), voters.fatalErrors::add)) {
+            voters.awaitLeader();
+            write(nonVoter, 1, 3);
+            assertHistory(nonVoter, 3);
+            assertThat(nonVoter.leader()).isPresent();
+            assertThat(nonVoter.isLeader()).isFalse();
+            assertThat(nonVoter.hasQuorumContactWithin(TestVoters.TIMEOUT)).isTrue();
         }
     }
 }

@@ -18,7 +18,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 class CodecTest {
-    private static final UUID RUN = new UUID(1, 2);
+    private static final UUID ID = new UUID(1, 2);
     private static final byte[] BYTES = {1, 2, 3};
     private static final SnapshotRange RANGE = new SnapshotRange(1, 2, 3, 4);
 
@@ -35,103 +35,103 @@ class CodecTest {
                                 new JournalGuard.Grants(server, incarnation),
                                 new JournalGuard.Admits(server, incarnation),
                                 new JournalGuard.Fences(server, incarnation),
-                                new JournalGuard.Doubts(server, incarnation),
+                                new JournalGuard.Suspects(server, incarnation),
                                 new JournalGuard.Trusts(server, incarnation))),
                 new Command.DeleteTo("vm|a", Long.MAX_VALUE),
                 new Command.SaveSnapshot("vm|a", 1, 2, BYTES),
                 new Command.DeleteSnapshots("vm|a", RANGE),
-                new Command.Booted("a", RUN),
-                new Command.Found("a", RUN, true),
-                new Command.Joined("a", RUN),
-                new Command.TakesPart("a"),
-                new Command.Readmits("a"),
-                new Command.RaiseVersion(2));
+                new Command.RecordBoot("a", ID),
+                new Command.FoundCluster("a", ID, true),
+                new Command.RecordJoin("a", ID),
+                new Command.RegisterVoter("a"),
+                new Command.ReadmitVoter("a"),
+                new Command.UpgradeVersion(2));
     }
 
     static List<Query> queries() {
         return List.of(
                 new Query.Events("vm|a", 1, 2, 3, 4),
-                new Query.Highest("vm|a"),
+                new Query.HighestSequenceNr("vm|a"),
                 new Query.LoadSnapshot("vm|a", RANGE),
-                new Query.Renew("alpha", 4),
+                new Query.RenewLease("alpha", 4),
                 new Query.History(1, 2, 3),
                 new Query.Status(),
-                new Query.Standing("a"));
+                new Query.VoterRegistration("a"));
     }
 
-    static List<Reply> replies() {
+    static List<JournalReply> replies() {
         var event = new StoredEvent(5, BYTES);
         return List.of(
-                new Reply.Done(),
-                new Reply.Conflict(9),
-                new Reply.GuardRefused("no"),
-                new Reply.FoundGranted(3),
-                new Reply.FoundRefused("no"),
-                new Reply.Events(List.of(event)),
-                new Reply.Highest(4),
-                new Reply.Snapshot(1, 2, BYTES),
-                new Reply.NoSnapshot(),
-                new Reply.Lease(Verdict.FENCED),
-                new Reply.History(List.of(new HistoryEntry(8, "vm|a", event))),
-                new Reply.Status(1, 2, 1),
-                new Reply.Status(1, 2, 3),
-                new Reply.Standing(
-                        new VoterRegister.Standing(VoterRegister.Participation.READMITTED, 2)),
-                new Reply.Malformed("what"));
+                new JournalReply.Done(),
+                new JournalReply.Conflict(9),
+                new JournalReply.GuardRefused("no"),
+                new JournalReply.FoundingGranted(3),
+                new JournalReply.FoundingRefused("no"),
+                new JournalReply.Events(List.of(event)),
+                new JournalReply.HighestSequenceNr(4),
+                new JournalReply.Snapshot(1, 2, BYTES),
+                new JournalReply.NoSnapshot(),
+                new JournalReply.Lease(Verdict.FENCED),
+                new JournalReply.History(List.of(new HistoryEntry(8, "vm|a", event))),
+                new JournalReply.Status(1, 2, 1),
+                new JournalReply.Status(1, 2, 3),
+                new JournalReply.VoterRegistration(
+                        new VoterTable.Registration(VoterTable.Participation.READMITTED, 2)),
+                new JournalReply.Malformed("what"));
     }
 
     private static byte[] encode(Command command) {
-        return CommandCodec.encode(new CommandCodec.Request(RUN, command));
+        return CommandCodec.encode(new CommandCodec.Request(ID, command));
     }
 
     @ParameterizedTest
     @MethodSource("commands")
-    void aCommandComesBackAndNothingLessDoes(Command command) {
-        check(encode(command), bytes -> CommandCodec.decode(bytes).command(), command);
-        assertThat(CommandCodec.decode(encode(command)).id()).isEqualTo(RUN);
+    void commandRoundTripsAndWrongLengthIsRejected(Command command) {
+        assertStrictRoundTrip(encode(command), bytes -> CommandCodec.decode(bytes).command(), command);
+        assertThat(CommandCodec.decode(encode(command)).id()).isEqualTo(ID);
     }
 
     @ParameterizedTest
     @MethodSource("queries")
-    void aQueryComesBackAndNothingLessDoes(Query query) {
-        check(QueryCodec.encode(query), QueryCodec::decode, query);
+    void queryRoundTripsAndWrongLengthIsRejected(Query query) {
+        assertStrictRoundTrip(QueryCodec.encode(query), QueryCodec::decode, query);
     }
 
     @ParameterizedTest
     @MethodSource("replies")
-    void aReplyComesBackAndNothingLessDoes(Reply reply) {
-        check(ReplyCodec.encode(reply), ReplyCodec::decode, reply);
+    void replyRoundTripsAndWrongLengthIsRejected(JournalReply reply) {
+        assertStrictRoundTrip(ReplyCodec.encode(reply), ReplyCodec::decode, reply);
     }
 
-    static List<VoterAnswer> voterAnswers() {
+    static List<VoterResponse> voterResponses() {
         return List.of(
-                new VoterAnswer.View(3, 2, "a", BYTES),
-                new VoterAnswer.Applied(BYTES),
-                new VoterAnswer.Elsewhere("b", "no"),
-                new VoterAnswer.Failed("no"),
-                new VoterAnswer.Copy(BYTES),
-                new VoterAnswer.Testimony(6, -1, BYTES),
-                new VoterAnswer.Age(7));
+                new VoterResponse.Read(3, 2, "a", BYTES),
+                new VoterResponse.Applied(BYTES),
+                new VoterResponse.Redirect("b", "no"),
+                new VoterResponse.Failed("no"),
+                new VoterResponse.LocalRead(BYTES),
+                new VoterResponse.LogState(6, -1, BYTES),
+                new VoterResponse.Age(7));
     }
 
     @ParameterizedTest
-    @MethodSource("voterAnswers")
-    void aVotersAnswerComesBackAndNothingLessDoes(VoterAnswer answer) {
-        check(answer.toBytes(), VoterAnswer::of, answer);
+    @MethodSource("voterResponses")
+    void voterResponseRoundTripsAndWrongLengthIsRejected(VoterResponse response) {
+        assertStrictRoundTrip(response.toBytes(), VoterResponse::decode, response);
     }
 
-    private static void check(byte[] bytes, Function<byte[], Object> decode, Object expected) {
+    private static void assertStrictRoundTrip(byte[] bytes, Function<byte[], Object> decode, Object expected) {
         assertThat(decode.apply(bytes)).usingRecursiveComparison().isEqualTo(expected);
         for (int length = 0; length < bytes.length; length++) {
-            var cut = Arrays.copyOf(bytes, length);
-            assertThatThrownBy(() -> decode.apply(cut)).isInstanceOf(MalformedException.class);
+            var truncated = Arrays.copyOf(bytes, length);
+            assertThatThrownBy(() -> decode.apply(truncated)).isInstanceOf(MalformedException.class);
         }
-        var longer = Arrays.copyOf(bytes, bytes.length + 1);
-        assertThatThrownBy(() -> decode.apply(longer)).isInstanceOf(MalformedException.class);
+        var padded = Arrays.copyOf(bytes, bytes.length + 1);
+        assertThatThrownBy(() -> decode.apply(padded)).isInstanceOf(MalformedException.class);
     }
 
     @Test
-    void anyBytesEndInAMessageOrInMalformed() {
+    void corruptInputDecodesOrThrowsMalformedException() {
         var random = new Random(1);
         var seeds = commands().stream().map(CodecTest::encode).toList();
         for (int i = 0; i < 20_000; i++) {
@@ -148,7 +148,7 @@ class CodecTest {
     }
 
     @Test
-    void aHugeLengthIsRefusedBeforeItIsAllocated() {
+    void rejectsHugeLengthBeforeAllocating() {
         var bytes = new WireWriter().i32(Integer.MAX_VALUE).toBytes();
         assertThatThrownBy(() -> new WireReader(bytes).bytes())
                 .isInstanceOf(MalformedException.class)

@@ -1,7 +1,7 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.Peers.event;
-import static dev.belay.persistence.raft.Peers.get;
+import static dev.belay.persistence.raft.TestVoters.event;
+import static dev.belay.persistence.raft.TestVoters.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -25,93 +25,93 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("journal")
 class FullDiskTest {
     /** With a JVM's start on a busy machine. */
-    private static final Duration PATIENCE = Duration.ofMinutes(3);
+    private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
-    private static final int DISK = 48 << 20;
+    private static final int DISK_BYTES = 48 << 20;
 
     /** A few writes fit yet. */
-    private static final int LEFT = 3 << 20;
+    private static final int FREE_BYTES_AFTER_FILL = 3 << 20;
 
-    private static final byte[] LARGE = new byte[200_000];
+    private static final byte[] LARGE_PAYLOAD = new byte[200_000];
 
-    @TempDir Path folder;
+    @TempDir Path directory;
 
     private final List<Path> disks = new ArrayList<>();
     private final Map<String, Process> processes = new TreeMap<>();
 
     /** What each foreign voter said last, by its first word. */
-    private final Map<String, Map<String, String>> said = new ConcurrentHashMap<>();
+    private final Map<String, Map<String, String>> outputByVoter = new ConcurrentHashMap<>();
 
     @Test
-    void oneOfThreeSaysSoAndEndsAndTheOthersGoOn() throws Exception {
-        try (var peers = peers()) {
-            peers.start("a");
-            peers.start("b");
-            mount(peers, "c");
-            start(peers, "c");
-            goOn(peers.journal("a"));
-            awaitCopy(peers, "c");
+    void voterWithFullDiskExitsWhileOthersContinue() throws Exception {
+        try (var voters = createVoters()) {
+            voters.start("a");
+            voters.start("b");
+            mount(voters, "c");
+            startProcess(voters, "c");
+            writeWithRetry(voters.journal("a"));
+            awaitCaughtUp(voters, "c");
 
-            fill(peers, "c");
-            awaitEnd("c", () -> goOn(peers.journal("a")));
+            fillDisk(voters, "c");
+            awaitDiskFullExit("c", () -> writeWithRetry(voters.journal("a")));
 
-            goOn(peers.journal("b"));
-            start(peers, "c");
-            await().atMost(PATIENCE).until(() -> heard("c", "obstacle").contains("is full"));
-            goOn(peers.journal("a"));
-            assertThat(heard("c", "copy")).startsWith("0 ");
+            writeWithRetry(voters.journal("b"));
+            startProcess(voters, "c");
+            await().atMost(TIMEOUT).until(() -> lastOutput("c", "obstacle").contains("is full"));
+            writeWithRetry(voters.journal("a"));
+            assertThat(lastOutput("c", "copy")).startsWith("0 ");
 
-            makeRoom(peers, "c");
-            awaitCopy(peers, "c");
-            assertThat(peers.fatal).isEmpty();
+            freeUpSpace(voters, "c");
+            awaitCaughtUp(voters, "c");
+            assertThat(voters.fatalErrors).isEmpty();
         }
     }
 
     @Test
-    void twoOfThreeLoseNothingThatWasAcknowledgedAndGoOnWhenThereIsRoom() throws Exception {
-        try (var peers = peers()) {
-            peers.start("a");
+    void keepsAcknowledgedWritesAndRecoversWhenTwoDisksFillUp() throws Exception {
+        try (var voters = createVoters()) {
+            voters.start("a");
             for (var name : List.of("b", "c")) {
-                mount(peers, name);
-                start(peers, name);
+                mount(voters, name);
+                startProcess(voters, name);
             }
-            var acknowledged = new ArrayList<>(List.of(goOn(peers.journal("a"))));
-            awaitCopy(peers, "b");
-            awaitCopy(peers, "c");
+            var acknowledged = new ArrayList<>(List.of(writeWithRetry(voters.journal("a"))));
+            awaitCaughtUp(voters, "b");
+            awaitCaughtUp(voters, "c");
 
-            fill(peers, "b");
-            fill(peers, "c");
+            fillDisk(voters, "b");
+            fillDisk(voters, "c");
             for (var name : List.of("b", "c")) {
-                awaitEnd(name, () -> tryToWrite(peers.journal("a"), acknowledged));
+                awaitDiskFullExit(name, () -> tryToWrite(voters.journal("a"), acknowledged));
             }
-            assertThatThrownBy(() -> get(peers.journal("a").append(event("vm|b", 1, LARGE))))
+            assertThatThrownBy(() -> get(voters.journal("a").append(event("vm|b", 1, LARGE_PAYLOAD))))
                     .isInstanceOf(JournalException.OutcomeUnknown.class)
                     .hasMessageContaining("No quorum");
             for (var name : List.of("b", "c")) {
-                start(peers, name);
-                await().atMost(PATIENCE).until(() -> heard(name, "obstacle").contains("is full"));
+                startProcess(voters, name);
+                await().atMost(TIMEOUT).until(() -> lastOutput(name, "obstacle").contains("is full"));
             }
-            assertThatThrownBy(() -> get(peers.journal("a").highest("vm|a")))
+            assertThatThrownBy(() -> get(voters.journal("a").highestSequenceNr("vm|a")))
                     .isInstanceOf(JournalException.Unavailable.class);
 
-            makeRoom(peers, "b");
-            makeRoom(peers, "c");
+            freeUpSpace(voters, "b");
+            freeUpSpace(voters, "c");
 
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .ignoreExceptions()
                     .untilAsserted(() ->
-                            assertThat(numbers(peers.journal("a"))).containsAll(acknowledged));
-            goOn(peers.journal("a"));
-            awaitCopy(peers, "b");
-            awaitCopy(peers, "c");
-            assertThat(peers.fatal).isEmpty();
+                            assertThat(sequenceNrs(voters.journal("a"))).containsAll(acknowledged));
+            writeWithRetry(voters.journal("a"));
+            awaitCaughtUp(voters, "b");
+            awaitCaughtUp(voters, "c");
+            assertThat(voters.fatalErrors).isEmpty();
         }
     }
 
     /** Without a quorum, each request is waited for. */
-    private Peers peers() {
-        return Peers.planned(
-                folder,
+    private TestVoters createVoters() {
+        return TestVoters.createUnstarted(
+                directory,
                 3,
                 settings ->
                         settings.withRequestTimeouts(Duration.ofSeconds(1), Duration.ofSeconds(2)));
@@ -119,16 +119,16 @@ class FullDiskTest {
 
     /** One event more; its sequence number. */
     private static long write(RaftJournal journal) {
-        long next = get(journal.highest("vm|a")) + 1;
-        assertThat(get(journal.append(event("vm|a", next, LARGE)))).isEqualTo(new Reply.Done());
-        return next;
+        long sequenceNr = get(journal.highestSequenceNr("vm|a")) + 1;
+        assertThat(get(journal.append(event("vm|a", sequenceNr, LARGE_PAYLOAD)))).isEqualTo(new JournalReply.Done());
+        return sequenceNr;
     }
 
     /** A busy machine may need more than one request takes to find a leader. */
-    private static long goOn(RaftJournal journal) {
-        return await().atMost(PATIENCE)
+    private static long writeWithRetry(RaftJournal journal) {
+        return await().atMost(TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> write(journal), written -> written > 0);
+                .until(() -> write(journal), sequenceNr -> sequenceNr > 0);
     }
 
     private static void tryToWrite(RaftJournal journal, List<Long> acknowledged) {
@@ -139,65 +139,65 @@ class FullDiskTest {
         }
     }
 
-    private static List<Long> numbers(RaftJournal journal) {
+    private static List<Long> sequenceNrs(RaftJournal journal) {
         return get(journal.events(new Query.Events("vm|a", 1, Long.MAX_VALUE, 100_000, 1 << 28)))
                 .stream()
                 .map(StoredEvent::sequenceNr)
                 .toList();
     }
 
-    private void awaitEnd(String name, Runnable meanwhile) {
+    private void awaitDiskFullExit(String name, Runnable whileWaiting) {
         var process = Objects.requireNonNull(processes.get(name));
-        await().atMost(PATIENCE)
+        await().atMost(TIMEOUT)
                 .until(() -> {
-                    meanwhile.run();
+                    whileWaiting.run();
                     return !process.isAlive();
                 });
         // Its last words are read by another thread.
-        await().atMost(PATIENCE)
+        await().atMost(TIMEOUT)
                 .untilAsserted(
-                        () -> assertThat(heard(name, "fatal")).contains("cluster log", "is full"));
+                        () -> assertThat(lastOutput(name, "fatal")).contains("cluster log", "is full"));
         assertThat(process.exitValue()).isEqualTo(3);
     }
 
-    private void awaitCopy(Peers peers, String name) {
-        await().atMost(PATIENCE)
+    private void awaitCaughtUp(TestVoters voters, String name) {
+        await().atMost(TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(heard(name, "copy"))
-                                .startsWith(peers.journal("a").newestOffset() + " "));
+                        assertThat(lastOutput(name, "copy"))
+                                .startsWith(voters.journal("a").newestOffset() + " "));
     }
 
-    private String heard(String name, String about) {
-        return said.getOrDefault(name, Map.of()).getOrDefault(about, "");
+    private String lastOutput(String name, String keyword) {
+        return outputByVoter.getOrDefault(name, Map.of()).getOrDefault(keyword, "");
     }
 
-    private void start(Peers peers, String name) throws IOException {
+    private void startProcess(TestVoters voters, String name) throws IOException {
         var lines = new ConcurrentHashMap<String, String>();
-        said.put(name, lines);
+        outputByVoter.put(name, lines);
         processes.put(
                 name,
-                ForeignVoter.start(
-                        peers.settings(name),
+                VoterProcess.start(
+                        voters.settings(name),
                         line -> {
-                            var words = line.split(" ", 2);
-                            lines.put(words[0], words.length > 1 ? words[1] : "");
+                            var tokens = line.split(" ", 2);
+                            lines.put(tokens[0], tokens.length > 1 ? tokens[1] : "");
                         }));
     }
 
-    private void mount(Peers peers, String name) throws Exception {
-        var disk = Files.createDirectories(peers.folder(name));
-        run("mount", "-t", "tmpfs", "-o", "size=" + DISK, "belay-test", disk.toString());
+    private void mount(TestVoters voters, String name) throws Exception {
+        var disk = Files.createDirectories(voters.directory(name));
+        run("mount", "-t", "tmpfs", "-o", "size=" + DISK_BYTES, "belay-test", disk.toString());
         disks.add(disk);
     }
 
-    private static void fill(Peers peers, String name) throws IOException {
-        var disk = peers.folder(name);
-        long free = Files.getFileStore(disk).getUsableSpace();
-        Files.write(disk.resolve("ballast"), new byte[(int) (free - LEFT)]);
+    private static void fillDisk(TestVoters voters, String name) throws IOException {
+        var disk = voters.directory(name);
+        long freeBytes = Files.getFileStore(disk).getUsableSpace();
+        Files.write(disk.resolve("ballast"), new byte[(int) (freeBytes - FREE_BYTES_AFTER_FILL)]);
     }
 
-    private static void makeRoom(Peers peers, String name) throws IOException {
-        Files.delete(peers.folder(name).resolve("ballast"));
+    private static void freeUpSpace(TestVoters voters, String name) throws IOException {
+        Files.delete(voters.directory(name).resolve("ballast"));
     }
 
     @AfterEach
@@ -210,9 +210,9 @@ class FullDiskTest {
         }
     }
 
-    private static void run(String... words) throws Exception {
+    private static void run(String... command) throws Exception {
         var process =
-                new ProcessBuilder(words).redirectError(ProcessBuilder.Redirect.INHERIT).start();
-        assertThat(process.waitFor()).as(String.join(" ", words)).isZero();
+                new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
+        assertThat(process.waitFor()).as(String.join(" ", command)).isZero();
     }
 }

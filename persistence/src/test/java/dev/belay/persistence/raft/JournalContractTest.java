@@ -3,7 +3,7 @@ package dev.belay.persistence.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
-import dev.belay.persistence.raft.SampleTypes.Referred;
+import dev.belay.persistence.raft.SampleTypes.ActorRefEvent;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -38,11 +38,11 @@ import scala.jdk.javaapi.CollectionConverters;
  * voters.
  */
 class JournalContractTest {
-    private static final Duration WAIT = Duration.ofSeconds(60);
-    private static final long ALL = Long.MAX_VALUE;
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final long UNBOUNDED = Long.MAX_VALUE;
 
-    private static Peers peers;
-    private static JournalSystem journals;
+    private static TestVoters voters;
+    private static JournalActorSystem node;
     private static ActorRef journal;
 
     private final String writer = UUID.randomUUID().toString();
@@ -51,22 +51,22 @@ class JournalContractTest {
     private TestKit receiver;
 
     @BeforeAll
-    static void start(@TempDir Path folder) {
-        peers = JournalSystem.peers(folder);
-        journals = new JournalSystem(peers.journal("a"));
-        journal = Persistence.get(journals.system).journalFor("", ConfigFactory.empty());
+    static void start(@TempDir Path directory) {
+        voters = JournalActorSystem.startVoters(directory);
+        node = new JournalActorSystem(voters.journal("a"));
+        journal = Persistence.get(node.system).journalFor("", ConfigFactory.empty());
     }
 
     @AfterAll
     static void stop() {
-        journals.close();
-        peers.close();
+        node.close();
+        voters.close();
     }
 
     @BeforeEach
-    void writeFive() {
-        sender = new TestKit(journals.system);
-        receiver = new TestKit(journals.system);
+    void writeFiveEvents() {
+        sender = new TestKit(node.system);
+        receiver = new TestKit(node.system);
         var writes = new ArrayList<PersistentEnvelope>();
         LongStream.rangeClosed(1, 3).forEach(i -> writes.add(AtomicWrite.apply(repr("a-" + i, i))));
         writes.add(
@@ -88,11 +88,11 @@ class JournalContractTest {
                 new WriteMessages(
                         CollectionConverters.asScala(writes).toList(), sender.getRef(), 1),
                 ActorRef.noSender());
-        sender.expectMsg(WAIT, WriteMessagesSuccessful$.MODULE$);
+        sender.expectMsg(TIMEOUT, WriteMessagesSuccessful$.MODULE$);
     }
 
     private void assertWritten(long sequenceNr, Object payload) {
-        var written = sender.expectMsgClass(WAIT, WriteMessageSuccess.class).persistent();
+        var written = sender.expectMsgClass(TIMEOUT, WriteMessageSuccess.class).persistent();
         assertThat(written.sequenceNr()).isEqualTo(sequenceNr);
         assertThat(written.payload()).isEqualTo(payload);
         assertThat(written.persistenceId()).isEqualTo(id);
@@ -105,122 +105,122 @@ class JournalContractTest {
 
     private void expectReplayed(long... sequenceNrs) {
         for (long i : sequenceNrs) {
-            var replayed = receiver.expectMsgClass(WAIT, ReplayedMessage.class).persistent();
+            var replayed = receiver.expectMsgClass(TIMEOUT, ReplayedMessage.class).persistent();
             assertThat(replayed.sequenceNr()).isEqualTo(i);
             assertThat(replayed.payload()).isEqualTo("a-" + i);
             assertThat(replayed.persistenceId()).isEqualTo(id);
             assertThat(replayed.writerUuid()).isEqualTo(writer);
             assertThat(replayed.deleted()).isFalse();
         }
-        receiver.expectMsg(WAIT, new RecoverySuccess(5));
+        receiver.expectMsg(TIMEOUT, new RecoverySuccess(5));
     }
 
     @Test
     void replaysAll() {
-        replay(1, ALL, ALL);
+        replay(1, UNBOUNDED, UNBOUNDED);
         expectReplayed(1, 2, 3, 4, 5);
     }
 
     @Test
-    void replaysFromALowerBound() {
-        replay(3, ALL, ALL);
+    void replaysFromLowerBound() {
+        replay(3, UNBOUNDED, UNBOUNDED);
         expectReplayed(3, 4, 5);
     }
 
     @Test
-    void replaysToAnUpperBound() {
-        replay(1, 3, ALL);
+    void replaysToUpperBound() {
+        replay(1, 3, UNBOUNDED);
         expectReplayed(1, 2, 3);
     }
 
     @Test
-    void replaysUpToACount() {
-        replay(1, ALL, 3);
+    void replaysUpToMaxCount() {
+        replay(1, UNBOUNDED, 3);
         expectReplayed(1, 2, 3);
     }
 
     @Test
     void replaysBetweenBounds() {
-        replay(2, 3, ALL);
+        replay(2, 3, UNBOUNDED);
         expectReplayed(2, 3);
     }
 
     @Test
-    void replaysBetweenBoundsUpToACount() {
+    void replaysBetweenBoundsUpToMaxCount() {
         replay(2, 5, 2);
         expectReplayed(2, 3);
     }
 
     @Test
-    void replaysOneWhenBoundsAreEqual() {
-        replay(2, 2, ALL);
+    void replaysOneEventWhenBoundsAreEqual() {
+        replay(2, 2, UNBOUNDED);
         expectReplayed(2);
     }
 
     @Test
-    void replaysOneWhenTheCountIsOne() {
+    void replaysOneEventWhenMaxCountIsOne() {
         replay(2, 4, 1);
         expectReplayed(2);
     }
 
     @Test
-    void replaysNothingWhenTheCountIsZero() {
+    void replaysNothingWhenMaxCountIsZero() {
         replay(2, 4, 0);
         expectReplayed();
     }
 
     @Test
-    void replaysNothingWhenTheLowerBoundIsAboveTheUpper() {
-        replay(3, 2, ALL);
+    void replaysNothingWhenLowerBoundExceedsUpperBound() {
+        replay(3, 2, UNBOUNDED);
         expectReplayed();
     }
 
     @Test
     void replaysNothingWhenNothingWasWritten() {
         journal.tell(
-                new ReplayMessages(0, ALL, ALL, "non-existing-pid", receiver.getRef()),
+                new ReplayMessages(0, UNBOUNDED, UNBOUNDED, "non-existing-pid", receiver.getRef()),
                 ActorRef.noSender());
-        receiver.expectMsg(WAIT, new RecoverySuccess(0));
+        receiver.expectMsg(TIMEOUT, new RecoverySuccess(0));
     }
 
     @Test
-    void doesNotReplayWhatWasDeleted() {
-        var answers = new TestKit(journals.system);
-        var watcher = new TestKit(journals.system);
-        journals.system.eventStream().subscribe(watcher.getRef(), DeleteMessagesTo.class);
-        var delete = new DeleteMessagesTo(id, 3, answers.getRef());
+    void doesNotReplayDeletedEvents() {
+        var replyProbe = new TestKit(node.system);
+        var eventStreamProbe = new TestKit(node.system);
+        node.system.eventStream().subscribe(eventStreamProbe.getRef(), DeleteMessagesTo.class);
+        var delete = new DeleteMessagesTo(id, 3, replyProbe.getRef());
 
         journal.tell(delete, ActorRef.noSender());
 
-        watcher.fishForMessage(WAIT, "the command", delete::equals);
-        answers.expectMsg(WAIT, new DeleteMessagesSuccess(3));
-        replay(1, ALL, ALL);
+        eventStreamProbe.fishForMessage(TIMEOUT, "the command", delete::equals);
+        replyProbe.expectMsg(TIMEOUT, new DeleteMessagesSuccess(3));
+        replay(1, UNBOUNDED, UNBOUNDED);
         expectReplayed(4, 5);
-        answers.expectNoMessage(Duration.ofMillis(200));
+        replyProbe.expectNoMessage(Duration.ofMillis(200));
     }
 
     @Test
-    void deletionDoesNotResetTheHighestNumber() {
-        replay(0, ALL, ALL);
+    void deletionKeepsHighestSequenceNr() {
+        replay(0, UNBOUNDED, UNBOUNDED);
         expectReplayed(1, 2, 3, 4, 5);
         journal.tell(new DeleteMessagesTo(id, 3, receiver.getRef()), ActorRef.noSender());
-        receiver.expectMsg(WAIT, new DeleteMessagesSuccess(3));
-        replay(0, ALL, ALL);
+        receiver.expectMsg(TIMEOUT, new DeleteMessagesSuccess(3));
+        replay(0, UNBOUNDED, UNBOUNDED);
         expectReplayed(4, 5);
     }
 
     @Test
-    void deletionOfAllDoesNotResetTheHighestNumber() {
-        replay(0, ALL, ALL);
+    void deletingAllEventsKeepsHighestSequenceNr() {
+        replay(0, UNBOUNDED, UNBOUNDED);
         expectReplayed(1, 2, 3, 4, 5);
-        journal.tell(new DeleteMessagesTo(id, ALL, receiver.getRef()), ActorRef.noSender());
-        receiver.expectMsg(WAIT, new DeleteMessagesSuccess(ALL));
-        replay(0, ALL, ALL);
+        journal.tell(new DeleteMessagesTo(id, UNBOUNDED, receiver.getRef()), ActorRef.noSender());
+        receiver.expectMsg(TIMEOUT, new DeleteMessagesSuccess(UNBOUNDED));
+        replay(0, UNBOUNDED, UNBOUNDED);
         expectReplayed();
     }
 
     @Test
-    void rejectsAnEventThatCanNotBeSerialized() {
+    void rejectsNonSerializableEvent() {
         var notSerializable =
                 new Object() {
                     @Override
@@ -234,7 +234,7 @@ class JournalContractTest {
                         AtomicWrite.apply(repr(notSerializable, 7)),
                         AtomicWrite.apply(repr("b-8", 8))));
         assertWritten(6, "b-6");
-        var rejected = sender.expectMsgClass(WAIT, WriteMessageRejected.class);
+        var rejected = sender.expectMsgClass(TIMEOUT, WriteMessageRejected.class);
         assertThat(rejected.message().sequenceNr()).isEqualTo(7);
         assertThat(rejected.message().payload()).isSameAs(notSerializable);
         assertThat(rejected.cause()).isInstanceOf(java.io.NotSerializableException.class);
@@ -244,12 +244,12 @@ class JournalContractTest {
     @Test
     void serializesEvents() {
         org.apache.pekko.actor.typed.ActorRef<String> ref = Adapter.toTyped(sender.getRef());
-        write(List.of(AtomicWrite.apply(repr(new Referred(ref), 6))));
-        assertWritten(6, new Referred(ref));
-        replay(6, ALL, ALL);
-        assertThat(receiver.expectMsgClass(WAIT, ReplayedMessage.class).persistent().payload())
-                .isEqualTo(new Referred(ref));
-        receiver.expectMsg(WAIT, new RecoverySuccess(6));
+        write(List.of(AtomicWrite.apply(repr(new ActorRefEvent(ref), 6))));
+        assertWritten(6, new ActorRefEvent(ref));
+        replay(6, UNBOUNDED, UNBOUNDED);
+        assertThat(receiver.expectMsgClass(TIMEOUT, ReplayedMessage.class).persistent().payload())
+                .isEqualTo(new ActorRefEvent(ref));
+        receiver.expectMsg(TIMEOUT, new RecoverySuccess(6));
     }
 
     @Test
@@ -257,8 +257,8 @@ class JournalContractTest {
         write(List.of(AtomicWrite.apply(repr("m-6", 6).withMetadata("meta-data"))));
         assertWritten(6, "m-6");
         replay(6, 6, 1);
-        var replayed = receiver.expectMsgClass(WAIT, ReplayedMessage.class).persistent();
+        var replayed = receiver.expectMsgClass(TIMEOUT, ReplayedMessage.class).persistent();
         assertThat(replayed.metadata().get()).isEqualTo("meta-data");
-        receiver.expectMsg(WAIT, new RecoverySuccess(6));
+        receiver.expectMsg(TIMEOUT, new RecoverySuccess(6));
     }
 }

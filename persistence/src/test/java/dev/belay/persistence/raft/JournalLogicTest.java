@@ -26,14 +26,14 @@ import org.junit.jupiter.api.io.TempDir;
 class JournalLogicTest {
     private static final ServerName ALPHA = new ServerName("alpha");
 
-    @TempDir Path folder;
+    @TempDir Path directory;
     private JournalStore store;
     private JournalLogic logic;
     private long index;
 
     @BeforeEach
     void open() throws IOException {
-        store = JournalStore.open(folder.resolve("journal.mv"));
+        store = JournalStore.open(directory.resolve("journal.mv"));
         logic = new JournalLogic(store, List.of("a", "b", "c"));
     }
 
@@ -42,18 +42,18 @@ class JournalLogicTest {
         store.close();
     }
 
-    private Reply apply(UUID id, Command command) {
+    private JournalReply apply(UUID id, Command command) {
         return ReplyCodec.decode(
                 logic.apply(++index, CommandCodec.encode(new CommandCodec.Request(id, command))));
     }
 
-    private Reply apply(Command command) {
+    private JournalReply apply(Command command) {
         return apply(UUID.randomUUID(), command);
     }
 
-    private Reply append(String id, long first, int count, JournalGuard... guards) {
+    private JournalReply append(String id, long firstSequenceNr, int count, JournalGuard... guards) {
         var events =
-                java.util.stream.LongStream.range(first, first + count)
+                java.util.stream.LongStream.range(firstSequenceNr, firstSequenceNr + count)
                         .mapToObj(i -> new StoredEvent(i, bytes(id + "-" + i)))
                         .toList();
         return apply(new Command.Append(id, "w", id.startsWith("vm|"), events, List.of(guards)));
@@ -63,16 +63,16 @@ class JournalLogicTest {
         return text.getBytes(StandardCharsets.UTF_8);
     }
 
-    private long highest(String id) {
-        return ((Reply.Highest) logic.query(new Query.Highest(id))).sequenceNr();
+    private long highestSequenceNr(String id) {
+        return ((JournalReply.HighestSequenceNr) logic.query(new Query.HighestSequenceNr(id))).sequenceNr();
     }
 
-    private List<HistoryEntry> history(long from, int max, int maxBytes) {
-        return ((Reply.History) logic.query(new Query.History(from, max, maxBytes))).entries();
+    private List<HistoryEntry> history(long from, int maxEvents, int maxBytes) {
+        return ((JournalReply.History) logic.query(new Query.History(from, maxEvents, maxBytes))).entries();
     }
 
     private Verdict renew(long incarnation) {
-        return ((Reply.Lease) logic.query(new Query.Renew("alpha", incarnation))).verdict();
+        return ((JournalReply.Lease) logic.query(new Query.RenewLease("alpha", incarnation))).verdict();
     }
 
     private static JournalGuard grants(long incarnation) {
@@ -83,8 +83,8 @@ class JournalLogicTest {
         return new Admits(ALPHA, new Incarnation(incarnation));
     }
 
-    private static JournalGuard doubts(long incarnation) {
-        return new JournalGuard.Doubts(ALPHA, new Incarnation(incarnation));
+    private static JournalGuard suspects(long incarnation) {
+        return new JournalGuard.Suspects(ALPHA, new Incarnation(incarnation));
     }
 
     private static JournalGuard trusts(long incarnation) {
@@ -95,46 +95,46 @@ class JournalLogicTest {
         return new Fences(ALPHA, new Incarnation(incarnation));
     }
 
-    private static final Reply DONE = new Reply.Done();
+    private static final JournalReply DONE = new JournalReply.Done();
 
     @Nested
     class Appending {
         @Test
-        void aTakenNumberIsAConflictAndAGapIsNot() {
+        void rejectsUsedSequenceNrButAllowsGaps() {
             assertThat(append("vm|a", 1, 3)).isEqualTo(DONE);
-            assertThat(append("vm|a", 3, 1)).isEqualTo(new Reply.Conflict(3));
+            assertThat(append("vm|a", 3, 1)).isEqualTo(new JournalReply.Conflict(3));
             assertThat(append("vm|a", 5, 1)).isEqualTo(DONE);
-            assertThat(append("vm|a", 4, 1)).isEqualTo(new Reply.Conflict(5));
-            assertThat(highest("vm|a")).isEqualTo(5);
+            assertThat(append("vm|a", 4, 1)).isEqualTo(new JournalReply.Conflict(5));
+            assertThat(highestSequenceNr("vm|a")).isEqualTo(5);
         }
 
         @Test
-        void entitiesWhoseNamesBeginAlikeAreApart() {
+        void separatesEntitiesWithCommonIdPrefix() {
             append("vm|a", 1, 2);
             append("vm|ab", 1, 2);
             var query = new Query.Events("vm|a", 0, Long.MAX_VALUE, 100, 1 << 20);
-            assertThat(((Reply.Events) logic.query(query)).events()).hasSize(2);
+            assertThat(((JournalReply.Events) logic.query(query)).events()).hasSize(2);
             apply(new Command.DeleteTo("vm|a", Long.MAX_VALUE));
-            assertThat(((Reply.Events) logic.query(query)).events()).isEmpty();
-            assertThat(highest("vm|a")).isEqualTo(2);
+            assertThat(((JournalReply.Events) logic.query(query)).events()).isEmpty();
+            assertThat(highestSequenceNr("vm|a")).isEqualTo(2);
             assertThat(history(1, 100, 1 << 20))
                     .extracting(HistoryEntry::persistenceId)
                     .containsExactly("vm|ab", "vm|ab");
         }
 
         @Test
-        void pagesEndByCountOrByBytes() {
+        void limitsPagesByCountOrBytes() {
             append("vm|a", 1, 10);
             var byCount = new Query.Events("vm|a", 3, 8, 4, 1 << 20);
-            assertThat(((Reply.Events) logic.query(byCount)).events())
+            assertThat(((JournalReply.Events) logic.query(byCount)).events())
                     .extracting(StoredEvent::sequenceNr)
                     .containsExactly(3L, 4L, 5L, 6L);
             var byBytes = new Query.Events("vm|a", 3, 8, 100, 1);
-            assertThat(((Reply.Events) logic.query(byBytes)).events()).hasSize(1);
+            assertThat(((JournalReply.Events) logic.query(byBytes)).events()).hasSize(1);
         }
 
         @Test
-        void whatIsNotBelaysHasNoPlaceInTheGlobalOrder() {
+        void excludesShardingEventsFromHistory() {
             append("/sharding/vmCoordinator", 1, 2);
             append("vm|a", 1, 1);
             append("/sharding/vmCoordinator", 3, 2);
@@ -149,25 +149,25 @@ class JournalLogicTest {
         }
 
         @Test
-        void aRetryOfARefusedRequestStaysRefused() {
+        void retryOfRefusedRequestIsRefusedAgain() {
             var id = UUID.randomUUID();
-            var claim =
+            var guardedAppend =
                     new Command.Append(
                             "vm|a",
                             "w",
                             true,
                             List.of(new StoredEvent(1, bytes("x"))),
                             List.of(grants(1)));
-            var refused = apply(id, claim);
-            assertThat(refused).isInstanceOf(Reply.GuardRefused.class);
+            var refusal = apply(id, guardedAppend);
+            assertThat(refusal).isInstanceOf(JournalReply.GuardRefused.class);
             append("server|alpha", 1, 1, admits(1));
             // The entity was told that nothing is stored, so a late twin must not store it.
-            assertThat(apply(id, claim)).isEqualTo(refused);
-            assertThat(highest("vm|a")).isZero();
+            assertThat(apply(id, guardedAppend)).isEqualTo(refusal);
+            assertThat(highestSequenceNr("vm|a")).isZero();
         }
 
         @Test
-        void onlyTheNewestRequestsAreRemembered() {
+        void retainsOnlyRecentRequests() {
             for (int i = 1; i <= 5000; i++) {
                 append("vm|a", i, 1);
             }
@@ -176,9 +176,9 @@ class JournalLogicTest {
         }
 
         @Test
-        void nonsenseIsAnsweredAndChangesNothing() {
-            assertThat(append("vm|a", 0, 1)).isInstanceOf(Reply.Malformed.class);
-            assertThat(append("vm|\0", 1, 1)).isInstanceOf(Reply.Malformed.class);
+        void rejectsMalformedAppendWithoutChanges() {
+            assertThat(append("vm|a", 0, 1)).isInstanceOf(JournalReply.Malformed.class);
+            assertThat(append("vm|\0", 1, 1)).isInstanceOf(JournalReply.Malformed.class);
             assertThat(store.map(Table.EVENTS)).isEmpty();
         }
     }
@@ -186,33 +186,33 @@ class JournalLogicTest {
     @Nested
     class Versions {
         @Test
-        void aClusterWithoutAVersionHasTheFirstOne() {
+        void defaultsToFirstVersion() {
             assertThat(logic.version()).isEqualTo(ClusterVersion.FIRST);
         }
 
         @Test
-        void theVersionRisesStepByStepAndNeverFalls() {
-            assertThat(apply(new Command.RaiseVersion(2))).isEqualTo(DONE);
+        void versionAdvancesAndNeverDecreases() {
+            assertThat(apply(new Command.UpgradeVersion(2))).isEqualTo(DONE);
             assertThat(logic.version()).isEqualTo(2);
-            assertThat(apply(new Command.RaiseVersion(2))).isEqualTo(DONE);
-            assertThat(apply(new Command.RaiseVersion(1))).isEqualTo(DONE);
+            assertThat(apply(new Command.UpgradeVersion(2))).isEqualTo(DONE);
+            assertThat(apply(new Command.UpgradeVersion(1))).isEqualTo(DONE);
             assertThat(logic.version()).isEqualTo(2);
         }
 
         /** Others may know the command: to pass it over is to fall apart from them. */
         @Test
-        void anUnknownCommandIsNotPassedOver() {
+        void throwsInsteadOfSkippingUnknownCommand() {
             append("vm|a", 1, 1);
-            var unknown = CommandCodec.encode(request(new Command.TakesPart("a")));
-            unknown[17] = 99; // The command's number follows the codec's version and the id.
+            var unknownCommand = CommandCodec.encode(request(new Command.RegisterVoter("a")));
+            unknownCommand[17] = 99; // The command's number follows the codec's version and the id.
 
-            assertThatThrownBy(() -> logic.apply(2, unknown))
+            assertThatThrownBy(() -> logic.apply(2, unknownCommand))
                     .isInstanceOf(UnknownCommandException.class)
                     .hasMessageContaining("Unknown command 99")
                     .hasMessageContainingAll("newer version", "Install");
-            assertThatThrownBy(() -> apply(new Command.RaiseVersion(ClusterVersion.NEWEST + 1)))
+            assertThatThrownBy(() -> apply(new Command.UpgradeVersion(ClusterVersion.NEWEST + 1)))
                     .isInstanceOf(UnknownCommandException.class);
-            assertThat(highest("vm|a")).isEqualTo(1);
+            assertThat(highestSequenceNr("vm|a")).isEqualTo(1);
         }
 
         private static CommandCodec.Request request(Command command) {
@@ -221,58 +221,58 @@ class JournalLogicTest {
     }
 
     @Nested
-    class Guarding {
+    class Guards {
         @Test
-        void aRightIsGrantedOnlyToTheNewestAdmittedIncarnation() {
-            assertThat(append("vm|a", 1, 1, grants(1))).isInstanceOf(Reply.GuardRefused.class);
+        void onlyNewestAdmittedIncarnationGetsRunRight() {
+            assertThat(append("vm|a", 1, 1, grants(1))).isInstanceOf(JournalReply.GuardRefused.class);
             assertThat(append("server|alpha", 1, 1, admits(1))).isEqualTo(DONE);
             assertThat(append("vm|a", 1, 1, grants(1))).isEqualTo(DONE);
             assertThat(append("server|alpha", 2, 1, admits(2))).isEqualTo(DONE);
-            assertThat(append("vm|a", 2, 1, grants(1))).isInstanceOf(Reply.GuardRefused.class);
-            assertThat(append("vm|a", 2, 1, grants(3))).isInstanceOf(Reply.GuardRefused.class);
+            assertThat(append("vm|a", 2, 1, grants(1))).isInstanceOf(JournalReply.GuardRefused.class);
+            assertThat(append("vm|a", 2, 1, grants(3))).isInstanceOf(JournalReply.GuardRefused.class);
             assertThat(append("vm|a", 2, 1, grants(2))).isEqualTo(DONE);
         }
 
         @Test
-        void aFencedIncarnationGetsNoRightAndANewOneDoes() {
+        void fencedServerGetsNoRunRightUntilNextIncarnation() {
             append("server|alpha", 1, 1, admits(1));
             assertThat(append("server|alpha", 2, 1, fences(1))).isEqualTo(DONE);
             assertThat(append("vm|a", 1, 1, grants(1)))
                     .isEqualTo(
-                            new Reply.GuardRefused(
+                            new JournalReply.GuardRefused(
                                     "Grants[server=alpha, incarnation=#1] does not hold: alpha is fenced up to #1"));
             assertThat(append("server|alpha", 3, 1, admits(1)))
-                    .isInstanceOf(Reply.GuardRefused.class);
+                    .isInstanceOf(JournalReply.GuardRefused.class);
             assertThat(append("server|alpha", 3, 1, admits(2))).isEqualTo(DONE);
             assertThat(append("vm|a", 1, 1, grants(2))).isEqualTo(DONE);
         }
 
         @Test
-        void fencingIsNeverRefusedAndNeverTakenBack() {
+        void fencingAlwaysSucceedsAndIsPermanent() {
             assertThat(append("server|alpha", 1, 1, fences(5))).isEqualTo(DONE);
             assertThat(append("server|alpha", 2, 1, fences(3))).isEqualTo(DONE);
             assertThat(append("server|alpha", 3, 1, admits(5)))
-                    .isInstanceOf(Reply.GuardRefused.class);
+                    .isInstanceOf(JournalReply.GuardRefused.class);
             assertThat(append("server|alpha", 3, 1, admits(6))).isEqualTo(DONE);
         }
 
         @Test
-        void guardsOfOneAppendSeeEachOtherInOrder() {
+        void evaluatesGuardsOfOneAppendInOrder() {
             assertThat(append("vm|a", 1, 1, admits(1), grants(1))).isEqualTo(DONE);
             assertThat(append("vm|a", 2, 1, fences(1), grants(1)))
-                    .isInstanceOf(Reply.GuardRefused.class);
+                    .isInstanceOf(JournalReply.GuardRefused.class);
             // Nothing of the refused append is kept, not even its fence.
             assertThat(append("vm|a", 2, 1, grants(1))).isEqualTo(DONE);
         }
 
         @Test
-        void aDoubtedServerGetsNeitherRightNorLeaseUntilItIsTrusted() {
+        void suspectServerGetsNoRunRightOrLeaseUntilTrusted() {
             append("server|alpha", 1, 1, admits(1));
-            assertThat(append("server|alpha", 2, 1, doubts(1))).isEqualTo(DONE);
+            assertThat(append("server|alpha", 2, 1, suspects(1))).isEqualTo(DONE);
             assertThat(renew(1)).isEqualTo(Verdict.DOUBTED);
             assertThat(append("vm|a", 1, 1, grants(1)))
                     .isEqualTo(
-                            new Reply.GuardRefused(
+                            new JournalReply.GuardRefused(
                                     "Grants[server=alpha, incarnation=#1] does not hold: alpha is doubted"));
             assertThat(append("server|alpha", 3, 1, trusts(1))).isEqualTo(DONE);
             assertThat(renew(1)).isEqualTo(Verdict.GRANTED);
@@ -280,21 +280,21 @@ class JournalLogicTest {
         }
 
         @Test
-        void oneThatIsFencedOrSucceededIsNeitherDoubtedNorTrusted() {
+        void fencedOrReplacedIncarnationCannotBeSuspectedOrTrusted() {
             append("server|alpha", 1, 1, admits(1));
-            append("server|alpha", 2, 1, doubts(1));
+            append("server|alpha", 2, 1, suspects(1));
             append("server|alpha", 3, 1, fences(1));
             assertThat(renew(1)).isEqualTo(Verdict.FENCED);
             assertThat(append("server|alpha", 4, 1, trusts(1)))
-                    .isInstanceOf(Reply.GuardRefused.class);
+                    .isInstanceOf(JournalReply.GuardRefused.class);
             append("server|alpha", 4, 1, admits(2));
             assertThat(renew(2)).isEqualTo(Verdict.GRANTED);
-            assertThat(append("server|alpha", 5, 1, doubts(1)))
-                    .isInstanceOf(Reply.GuardRefused.class);
+            assertThat(append("server|alpha", 5, 1, suspects(1)))
+                    .isInstanceOf(JournalReply.GuardRefused.class);
         }
 
         @Test
-        void leasesFollowTheSameFacts() {
+        void leaseVerdictReflectsAdmissionAndFencing() {
             assertThat(renew(1)).isEqualTo(Verdict.UNKNOWN);
             append("server|alpha", 1, 1, admits(2));
             assertThat(renew(1)).isEqualTo(Verdict.FENCED);
@@ -313,90 +313,90 @@ class JournalLogicTest {
 
         private void boot(String... nodes) {
             for (var node : nodes) {
-                apply(new Command.Booted(node, UUID.randomUUID()));
+                apply(new Command.RecordBoot(node, UUID.randomUUID()));
             }
         }
 
-        private Reply found(String node, UUID run) {
-            return apply(new Command.Found(node, run, false));
+        private JournalReply requestFounding(String node, UUID runId) {
+            return apply(new Command.FoundCluster(node, runId, false));
         }
 
         @Test
-        void needsAMajorityOfBootedVoters() {
-            apply(new Command.Booted("a", runA));
+        void requiresMajorityOfVotersToHaveBooted() {
+            apply(new Command.RecordBoot("a", runA));
             boot("x", "y"); // not voters
-            assertThat(found("a", runA)).isInstanceOf(Reply.FoundRefused.class);
+            assertThat(requestFounding("a", runA)).isInstanceOf(JournalReply.FoundingRefused.class);
             boot("b");
-            assertThat(found("a", runA)).isEqualTo(new Reply.FoundGranted(1));
+            assertThat(requestFounding("a", runA)).isEqualTo(new JournalReply.FoundingGranted(1));
             assertThat(logic.generation()).isEqualTo(1);
         }
 
         @Test
-        void beforeOneHasLookedAroundItNeedsAllVoters() {
-            apply(new Command.Booted("a", runA));
+        void needsAllVotersWhenRequested() {
+            apply(new Command.RecordBoot("a", runA));
             boot("b");
-            assertThat(apply(new Command.Found("a", runA, true)))
-                    .isInstanceOf(Reply.FoundRefused.class);
+            assertThat(apply(new Command.FoundCluster("a", runA, true)))
+                    .isInstanceOf(JournalReply.FoundingRefused.class);
             boot("c");
-            assertThat(apply(new Command.Found("a", runA, true)))
-                    .isEqualTo(new Reply.FoundGranted(1));
+            assertThat(apply(new Command.FoundCluster("a", runA, true)))
+                    .isEqualTo(new JournalReply.FoundingGranted(1));
         }
 
         @Test
-        void isGrantedToOneOfThreeThatBootedTogether() {
-            apply(new Command.Booted("a", runA));
-            apply(new Command.Booted("b", runB));
+        void isGrantedOnceWhenThreeVotersBootTogether() {
+            apply(new Command.RecordBoot("a", runA));
+            apply(new Command.RecordBoot("b", runB));
             boot("c");
-            assertThat(found("a", runA)).isEqualTo(new Reply.FoundGranted(1));
-            assertThat(found("b", runB)).isInstanceOf(Reply.FoundRefused.class);
+            assertThat(requestFounding("a", runA)).isEqualTo(new JournalReply.FoundingGranted(1));
+            assertThat(requestFounding("b", runB)).isInstanceOf(JournalReply.FoundingRefused.class);
         }
 
         @Test
-        void isGrantedAgainToTheSameRunWhoseAnswerGotLost() {
-            apply(new Command.Booted("a", runA));
+        void isGrantedAgainWhenFounderRetries() {
+            apply(new Command.RecordBoot("a", runA));
             boot("b");
-            assertThat(found("a", runA)).isEqualTo(new Reply.FoundGranted(1));
-            assertThat(found("a", runA)).isEqualTo(new Reply.FoundGranted(1));
-            apply(new Command.Joined("a", runA));
-            assertThat(found("a", runA)).isInstanceOf(Reply.FoundRefused.class);
+            assertThat(requestFounding("a", runA)).isEqualTo(new JournalReply.FoundingGranted(1));
+            assertThat(requestFounding("a", runA)).isEqualTo(new JournalReply.FoundingGranted(1));
+            apply(new Command.RecordJoin("a", runA));
+            assertThat(requestFounding("a", runA)).isInstanceOf(JournalReply.FoundingRefused.class);
         }
 
         @Test
-        void isRefusedToARunThatIsNotTheNewest() {
-            apply(new Command.Booted("a", runA));
+        void isRefusedToOutdatedProcess() {
+            apply(new Command.RecordBoot("a", runA));
             boot("a", "b", "c");
-            assertThat(found("a", runA)).isInstanceOf(Reply.FoundRefused.class);
+            assertThat(requestFounding("a", runA)).isInstanceOf(JournalReply.FoundingRefused.class);
         }
 
         @Test
-        void isRefusedWhileAMajorityIsJoinedAndGrantedAfterAllRebooted() {
-            apply(new Command.Booted("a", runA));
-            apply(new Command.Booted("b", runB));
-            found("a", runA);
-            apply(new Command.Joined("a", runA));
-            apply(new Command.Joined("b", runB));
-            var again = UUID.randomUUID();
-            apply(new Command.Booted("c", again));
-            assertThat(found("c", again)).isInstanceOf(Reply.FoundRefused.class);
+        void isRefusedUntilMajorityOfExistingClusterReboots() {
+            apply(new Command.RecordBoot("a", runA));
+            apply(new Command.RecordBoot("b", runB));
+            requestFounding("a", runA);
+            apply(new Command.RecordJoin("a", runA));
+            apply(new Command.RecordJoin("b", runB));
+            var runC = UUID.randomUUID();
+            apply(new Command.RecordBoot("c", runC));
+            assertThat(requestFounding("c", runC)).isInstanceOf(JournalReply.FoundingRefused.class);
             boot("a", "b");
-            assertThat(found("c", again)).isEqualTo(new Reply.FoundGranted(2));
+            assertThat(requestFounding("c", runC)).isEqualTo(new JournalReply.FoundingGranted(2));
         }
 
         @Test
-        void aLateRepeatOfAnEarlierBootIsIgnored() {
-            apply(new Command.Booted("a", runA));
+        void ignoresDelayedDuplicateOfEarlierBoot() {
+            apply(new Command.RecordBoot("a", runA));
             boot("b");
-            found("a", runA);
-            apply(new Command.Joined("a", runA));
-            apply(new Command.Booted("a", runA));
+            requestFounding("a", runA);
+            apply(new Command.RecordJoin("a", runA));
+            apply(new Command.RecordBoot("a", runA));
             boot("b");
-            assertThat(found("a", runA)).isInstanceOf(Reply.FoundRefused.class);
-            apply(new Command.Booted("a", runB));
-            apply(new Command.Joined("a", runB));
-            apply(new Command.Booted("a", runA));
-            var runOfB = UUID.randomUUID();
-            apply(new Command.Booted("b", runOfB));
-            assertThat(found("b", runOfB)).isInstanceOf(Reply.FoundRefused.class);
+            assertThat(requestFounding("a", runA)).isInstanceOf(JournalReply.FoundingRefused.class);
+            apply(new Command.RecordBoot("a", runB));
+            apply(new Command.RecordJoin("a", runB));
+            apply(new Command.RecordBoot("a", runA));
+            var newRunOfB = UUID.randomUUID();
+            apply(new Command.RecordBoot("b", newRunOfB));
+            assertThat(requestFounding("b", newRunOfB)).isInstanceOf(JournalReply.FoundingRefused.class);
         }
     }
 }

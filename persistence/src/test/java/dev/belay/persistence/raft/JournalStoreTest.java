@@ -16,64 +16,64 @@ import org.junit.jupiter.api.parallel.Isolated;
 class JournalStoreTest {
     private static final int EVENT_BYTES = 10_000;
 
-    @TempDir Path folder;
+    @TempDir Path directory;
 
     private static void append(JournalStore store, long index) {
         var logic = new JournalLogic(store, List.of("a"));
-        var append = Peers.event("vm|a", index, new byte[EVENT_BYTES]);
+        var append = TestVoters.event("vm|a", index, new byte[EVENT_BYTES]);
         logic.apply(
                 index, CommandCodec.encode(new CommandCodec.Request(UUID.randomUUID(), append)));
-        store.setApplied(TermIndex.valueOf(1, index));
+        store.setLastApplied(TermIndex.valueOf(1, index));
     }
 
     @Test
-    void aCrashLeavesAnEarlierStateTogetherWithItsIndex() throws IOException {
-        var file = folder.resolve("journal.mv");
+    void recoversLastCommittedStateAfterCrash() throws IOException {
+        var file = directory.resolve("journal.mv");
         var store = JournalStore.open(file);
         append(store, 1);
         append(store, 2);
         store.commit();
         append(store, 3);
-        store.abandon();
+        store.closeWithoutCommit();
 
-        try (var again = JournalStore.open(file)) {
-            assertThat(again.applied()).contains(TermIndex.valueOf(1, 2));
-            assertThat(again.map(Table.EVENTS)).hasSize(2);
-            assertThat(again.map(Table.ORDER)).hasSize(2);
+        try (var reopenedStore = JournalStore.open(file)) {
+            assertThat(reopenedStore.lastApplied()).contains(TermIndex.valueOf(1, 2));
+            assertThat(reopenedStore.map(Table.EVENTS)).hasSize(2);
+            assertThat(reopenedStore.map(Table.ORDER)).hasSize(2);
         }
     }
 
     @Test
-    void nothingIsCommittedInTheMiddleOfAnEntry() throws IOException {
-        var file = folder.resolve("journal.mv");
+    void neverCommitsAutomatically() throws IOException {
+        var file = directory.resolve("journal.mv");
         try (var store = JournalStore.open(file)) {
             store.commit();
-            long before = Files.size(file);
+            long initialSize = Files.size(file);
             // More than MVStore would hold back by itself.
             for (int i = 1; i <= 3000; i++) {
                 append(store, i);
             }
-            assertThat(Files.size(file)).isEqualTo(before);
-            store.abandon();
+            assertThat(Files.size(file)).isEqualTo(initialSize);
+            store.closeWithoutCommit();
         }
     }
 
     @Test
-    void eventsAreOnDiskAndNotOnTheHeap() throws IOException {
-        try (var store = JournalStore.open(folder.resolve("journal.mv"))) {
-            long before = usedHeap();
-            int events = 8000; // 80 MB
-            for (int i = 1; i <= events; i++) {
+    void keepsEventsOnDiskInsteadOfHeap() throws IOException {
+        try (var store = JournalStore.open(directory.resolve("journal.mv"))) {
+            long initialHeap = usedHeap();
+            int eventCount = 8000; // 80 MB
+            for (int i = 1; i <= eventCount; i++) {
                 append(store, i);
                 if (i % 100 == 0) {
                     store.commit();
                 }
             }
-            long growth = usedHeap() - before;
-            assertThat(growth).isLessThan((long) events * EVENT_BYTES / 3);
+            long growth = usedHeap() - initialHeap;
+            assertThat(growth).isLessThan((long) eventCount * EVENT_BYTES / 3);
             var logic = new JournalLogic(store, List.of("a"));
             var page = new Query.Events("vm|a", 4000, 4001, 10, 1 << 20);
-            assertThat(((Reply.Events) logic.query(page)).events()).hasSize(2);
+            assertThat(((JournalReply.Events) logic.query(page)).events()).hasSize(2);
         }
     }
 
@@ -86,10 +86,10 @@ class JournalStoreTest {
     }
 
     @Test
-    void aSnapshotFileHoldsAllOfTheStoreAsItWas() throws IOException {
-        var snapshot = folder.resolve("snapshot");
-        var copy = folder.resolve("copy.mv");
-        try (var store = JournalStore.open(folder.resolve("journal.mv"))) {
+    void snapshotContainsStateAsOfViewCreation() throws IOException {
+        var snapshot = directory.resolve("snapshot");
+        var copy = directory.resolve("copy.mv");
+        try (var store = JournalStore.open(directory.resolve("journal.mv"))) {
             for (int i = 1; i <= 50; i++) {
                 append(store, i);
             }
@@ -104,7 +104,7 @@ class JournalStoreTest {
         }
         SnapshotFile.restore(snapshot, copy);
         try (var restored = JournalStore.open(copy)) {
-            assertThat(restored.applied()).contains(TermIndex.valueOf(1, 50));
+            assertThat(restored.lastApplied()).contains(TermIndex.valueOf(1, 50));
             assertThat(restored.map(Table.EVENTS)).hasSize(50);
             assertThat(restored.map(Table.REQUESTS)).hasSize(50);
         }

@@ -1,8 +1,8 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.Peers.event;
-import static dev.belay.persistence.raft.Peers.get;
-import static dev.belay.persistence.raft.Peers.texts;
+import static dev.belay.persistence.raft.TestVoters.event;
+import static dev.belay.persistence.raft.TestVoters.get;
+import static dev.belay.persistence.raft.TestVoters.readEventTexts;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -18,95 +18,95 @@ import org.junit.jupiter.api.io.TempDir;
 /** The leader hands over while writes go on. */
 @Tag("journal")
 class LeadershipTransferTest {
-    @TempDir Path folder;
+    @TempDir Path directory;
 
     @Test
-    void theLeadershipMovesAndNoWriteIsLostOrStoredTwice() {
-        try (var peers = Peers.start(folder, 3, LeadershipTransferTest::patient)) {
-            var leader = peers.leader();
-            var follower = peers.anyBut(leader);
-            assertThat(follower.readyToLead()).as("asked of one that does not lead").isEmpty();
+    void transferNeitherLosesNorDuplicatesWrites() {
+        try (var voters = TestVoters.start(directory, 3, LeadershipTransferTest::withLongElectionTimeouts)) {
+            var leader = voters.awaitLeader();
+            var follower = voters.anyJournalExcept(leader);
+            assertThat(follower.leaderCandidates()).as("asked of one that does not lead").isEmpty();
             get(follower.append(event("vm|a", 1, "1")));
-            await().atMost(Peers.LONG).until(() -> peers.journal(leader).readyToLead().size() == 2);
-            var next =
-                    peers.names().stream()
+            await().atMost(TestVoters.TIMEOUT).until(() -> voters.journal(leader).leaderCandidates().size() == 2);
+            var successor =
+                    voters.names().stream()
                             .filter(name -> !name.equals(leader))
                             .reduce((_, last) -> last)
                             .orElseThrow();
 
-            var over = new AtomicBoolean();
-            var written =
+            var stopWriting = new AtomicBoolean();
+            var writer =
                     CompletableFuture.supplyAsync(
                             () -> {
                                 long last = 1;
-                                while (!over.get()) {
+                                while (!stopWriting.get()) {
                                     last++;
-                                    var one = event("vm|a", last, "" + last);
-                                    assertThat(get(follower.append(one)))
-                                            .isEqualTo(new Reply.Done());
+                                    var command = event("vm|a", last, "" + last);
+                                    assertThat(get(follower.append(command)))
+                                            .isEqualTo(new JournalReply.Done());
                                 }
                                 return last;
                             },
                             Thread::startVirtualThread);
-            peers.letLead(next);
-            long then = follower.newestOffset();
-            await().atMost(Peers.LONG).until(() -> follower.newestOffset() > then + 5);
-            over.set(true);
-            int last = Math.toIntExact(written.join());
+            voters.forceLeader(successor);
+            long offsetAfterTransfer = follower.newestOffset();
+            await().atMost(TestVoters.TIMEOUT).until(() -> follower.newestOffset() > offsetAfterTransfer + 5);
+            stopWriting.set(true);
+            int last = Math.toIntExact(writer.join());
 
-            assertThat(texts(peers.journal(leader), "vm|a")).hasSize(last).doesNotHaveDuplicates();
-            assertThat(peers.leader()).isEqualTo(next);
-            assertThat(peers.fatal).isEmpty();
+            assertThat(readEventTexts(voters.journal(leader), "vm|a")).hasSize(last).doesNotHaveDuplicates();
+            assertThat(voters.awaitLeader()).isEqualTo(successor);
+            assertThat(voters.fatalErrors).isEmpty();
         }
     }
 
     @Test
-    void oneThatIsAwayIsNotReadyAndTakesNothingOver() {
-        try (var peers = Peers.start(folder, 3, LeadershipTransferTest::patient)) {
-            var leader = peers.leader();
-            var away =
-                    peers.names().stream()
+    void transferToStoppedVoterFails() {
+        try (var voters = TestVoters.start(directory, 3, LeadershipTransferTest::withLongElectionTimeouts)) {
+            var leader = voters.awaitLeader();
+            var stoppedVoter =
+                    voters.names().stream()
                             .filter(name -> !name.equals(leader))
                             .findFirst()
                             .orElseThrow();
-            peers.stop(away);
+            voters.stop(stoppedVoter);
 
-            await().atMost(Peers.LONG)
-                    .until(() -> !peers.journal(leader).readyToLead().contains(away));
-            assertThatThrownBy(() -> get(peers.journal(leader).leadElsewhere(away)));
-            assertThat(get(peers.journal(leader).append(event("vm|a", 1, "one"))))
-                    .isEqualTo(new Reply.Done());
+            await().atMost(TestVoters.TIMEOUT)
+                    .until(() -> !voters.journal(leader).leaderCandidates().contains(stoppedVoter));
+            assertThatThrownBy(() -> get(voters.journal(leader).transferLeadership(stoppedVoter)));
+            assertThat(get(voters.journal(leader).append(event("vm|a", 1, "one"))))
+                    .isEqualTo(new JournalReply.Done());
         }
     }
 
     /** As Ratis does after some hand-overs that failed: only an election ends it. */
     @Test
-    void aLeaderThatGoesOnRefusingWritesAfterAHandOverStepsDown() {
-        try (var peers = Peers.start(folder, 3, LeadershipTransferTest::patient)) {
-            var leader = peers.leader();
-            get(peers.journal(leader).append(event("vm|a", 1, "one")));
-            var away =
-                    peers.names().stream()
+    void leaderStepsDownWhenFailedTransferBlocksWrites() {
+        try (var voters = TestVoters.start(directory, 3, LeadershipTransferTest::withLongElectionTimeouts)) {
+            var leader = voters.awaitLeader();
+            get(voters.journal(leader).append(event("vm|a", 1, "one")));
+            var stoppedVoter =
+                    voters.names().stream()
                             .filter(name -> !name.equals(leader))
                             .findFirst()
                             .orElseThrow();
-            var there =
-                    peers.names().stream()
-                            .filter(name -> !name.equals(leader) && !name.equals(away))
+            var runningVoter =
+                    voters.names().stream()
+                            .filter(name -> !name.equals(leader) && !name.equals(stoppedVoter))
                             .findFirst()
                             .orElseThrow();
-            peers.stop(away);
-            var handOver = peers.journal(leader).leadElsewhere(away, Duration.ofMinutes(5));
+            voters.stop(stoppedVoter);
+            var stuckTransfer = voters.journal(leader).transferLeadership(stoppedVoter, Duration.ofMinutes(5));
 
-            assertThatThrownBy(() -> get(peers.journal(leader).leadElsewhere(there)));
-            assertThat(get(peers.journal(leader).append(event("vm|a", 2, "two"))))
-                    .isEqualTo(new Reply.Done());
-            assertThatThrownBy(() -> get(handOver));
+            assertThatThrownBy(() -> get(voters.journal(leader).transferLeadership(runningVoter)));
+            assertThat(get(voters.journal(leader).append(event("vm|a", 2, "two"))))
+                    .isEqualTo(new JournalReply.Done());
+            assertThatThrownBy(() -> get(stuckTransfer));
         }
     }
 
     /** No election but those that are meant, on a busy build machine, too. */
-    private static JournalSettings patient(JournalSettings settings) {
+    private static JournalSettings withLongElectionTimeouts(JournalSettings settings) {
         return settings.withElectionTimeouts(Duration.ofSeconds(3), Duration.ofSeconds(5));
     }
 }

@@ -1,6 +1,6 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.Peers.get;
+import static dev.belay.persistence.raft.TestVoters.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -30,7 +30,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 class LeaseAndFormationTest {
     private static final ServerName ALPHA = new ServerName("alpha");
 
-    @TempDir Path folder;
+    @TempDir Path directory;
 
     private static void append(RaftJournal journal, long sequenceNr, JournalGuard guard) {
         var append =
@@ -40,125 +40,125 @@ class LeaseAndFormationTest {
                         true,
                         List.of(new StoredEvent(sequenceNr, new byte[1])),
                         List.of(guard));
-        assertThat(get(journal.append(append))).isEqualTo(new Reply.Done());
+        assertThat(get(journal.append(append))).isEqualTo(new JournalReply.Done());
     }
 
     /** Counts renewals that were begun after the fence was acknowledged and still granted. */
-    private static Callable<Integer> hammer(
-            RaftJournal journal, Incarnation incarnation, AtomicBoolean fenced, AtomicInteger ok) {
+    private static Callable<Integer> renewRepeatedly(
+            RaftJournal journal, Incarnation incarnation, AtomicBoolean fenced, AtomicInteger grantCount) {
         return () -> {
-            int late = 0;
-            int after = 0;
-            while (after < 30) {
-                boolean begunAfter = fenced.get();
+            int lateGrants = 0;
+            int renewalsAfterFence = 0;
+            while (renewalsAfterFence < 30) {
+                boolean startedAfterFence = fenced.get();
                 var verdict = get(journal.renew(ALPHA, incarnation));
                 if (verdict == Verdict.GRANTED) {
-                    ok.incrementAndGet();
-                    late += begunAfter ? 1 : 0;
+                    grantCount.incrementAndGet();
+                    lateGrants += startedAfterFence ? 1 : 0;
                 }
-                after += begunAfter ? 1 : 0;
+                renewalsAfterFence += startedAfterFence ? 1 : 0;
             }
-            return late;
+            return lateGrants;
         };
     }
 
     @Test
-    void noRenewalBegunAfterTheFenceIsGranted() throws Exception {
-        try (var peers = Peers.start(folder, 3);
-                var threads = Executors.newFixedThreadPool(6)) {
-            peers.leader();
-            assertThat(get(peers.journal("a").renew(ALPHA, new Incarnation(1))))
+    void deniesEveryRenewalStartedAfterFencing() throws Exception {
+        try (var voters = TestVoters.start(directory, 3);
+                var executor = Executors.newFixedThreadPool(6)) {
+            voters.awaitLeader();
+            assertThat(get(voters.journal("a").renew(ALPHA, new Incarnation(1))))
                     .isEqualTo(Verdict.UNKNOWN);
             for (int round = 1; round <= 5; round++) {
                 var incarnation = new Incarnation(round);
                 append(
-                        peers.journal("b"),
+                        voters.journal("b"),
                         2L * round - 1,
                         new JournalGuard.Admits(ALPHA, incarnation));
                 var fenced = new AtomicBoolean();
-                var granted = new AtomicInteger();
-                var work = new ArrayList<Future<Integer>>();
+                var grantCount = new AtomicInteger();
+                var tasks = new ArrayList<Future<Integer>>();
                 for (int i = 0; i < 6; i++) {
-                    var journal = peers.journal(peers.names().get(i % 3));
-                    work.add(threads.submit(hammer(journal, incarnation, fenced, granted)));
+                    var journal = voters.journal(voters.names().get(i % 3));
+                    tasks.add(executor.submit(renewRepeatedly(journal, incarnation, fenced, grantCount)));
                 }
                 org.awaitility.Awaitility.await()
-                        .atMost(Peers.LONG)
-                        .until(() -> granted.get() > 10);
-                append(peers.journal("c"), 2L * round, new JournalGuard.Fences(ALPHA, incarnation));
+                        .atMost(TestVoters.TIMEOUT)
+                        .until(() -> grantCount.get() > 10);
+                append(voters.journal("c"), 2L * round, new JournalGuard.Fences(ALPHA, incarnation));
                 fenced.set(true);
-                for (var late : work) {
-                    assertThat(late.get()).isZero();
+                for (var lateGrants : tasks) {
+                    assertThat(lateGrants.get()).isZero();
                 }
             }
         }
     }
 
     @Test
-    void withoutAQuorumNothingIsGrantedAndAWriteIsUnknown() {
-        try (var peers =
-                Peers.start(
-                        folder,
+    void renewalsAndWritesTimeOutWithoutQuorum() {
+        try (var voters =
+                TestVoters.start(
+                        directory,
                         3,
                         settings ->
                                 settings.node().equals("a")
                                         ? settings.withRequestTimeouts(
                                                 Duration.ofMillis(500), Duration.ofSeconds(5))
                                         : settings)) {
-            peers.leader();
-            append(peers.journal("b"), 1, new JournalGuard.Admits(ALPHA, new Incarnation(1)));
-            peers.stop("b");
-            peers.stop("c");
-            var left = peers.journal("a");
-            long started = System.nanoTime();
-            assertThatThrownBy(() -> get(left.append(Peers.event("vm|a", 1, "x"))))
+            voters.awaitLeader();
+            append(voters.journal("b"), 1, new JournalGuard.Admits(ALPHA, new Incarnation(1)));
+            voters.stop("b");
+            voters.stop("c");
+            var survivor = voters.journal("a");
+            long startNanos = System.nanoTime();
+            assertThatThrownBy(() -> get(survivor.append(TestVoters.event("vm|a", 1, "x"))))
                     .isInstanceOf(JournalException.OutcomeUnknown.class);
-            assertThatThrownBy(() -> get(left.renew(ALPHA, new Incarnation(1))))
+            assertThatThrownBy(() -> get(survivor.renew(ALPHA, new Incarnation(1))))
                     .isInstanceOf(JournalException.Unavailable.class);
-            assertThat(Duration.ofNanos(System.nanoTime() - started))
+            assertThat(Duration.ofNanos(System.nanoTime() - startNanos))
                     .isLessThan(Duration.ofSeconds(60));
-            assertThat(left.quorumSeenWithin(Duration.ofMillis(500))).isFalse();
+            assertThat(survivor.hasQuorumContactWithin(Duration.ofMillis(500))).isFalse();
         }
     }
 
     @Test
-    void ofThreeThatAskSideBySideOneFoundsTheCluster() {
-        try (var peers = Peers.start(folder, 3)) {
-            var runs = peers.names().stream().map(_ -> UUID.randomUUID()).toList();
+    void grantsOnlyOneOfThreeConcurrentFoundingRequests() {
+        try (var voters = TestVoters.start(directory, 3)) {
+            var runIds = voters.names().stream().map(_ -> UUID.randomUUID()).toList();
             for (int i = 0; i < 3; i++) {
-                get(peers.journal("a").booted(server(peers, i), runs.get(i)));
+                get(voters.journal("a").recordBoot(server(voters, i), runIds.get(i)));
             }
-            var answers =
+            var results =
                     Stream.of(0, 1, 2)
                             .map(i ->
-                                    peers.journal(peers.names().get(i))
-                                            .found(server(peers, i), runs.get(i), false))
+                                    voters.journal(voters.names().get(i))
+                                            .requestFounding(server(voters, i), runIds.get(i), false))
                             .toList()
                             .stream()
-                            .map(Peers::get)
+                            .map(TestVoters::get)
                             .toList();
-            assertThat(answers)
-                    .filteredOn(ClusterFormation.Answer.Granted.class::isInstance)
-                    .containsExactly(new ClusterFormation.Answer.Granted(1));
+            assertThat(results)
+                    .filteredOn(ClusterFormation.FoundingResult.Granted.class::isInstance)
+                    .containsExactly(new ClusterFormation.FoundingResult.Granted(1));
 
             for (int i = 0; i < 3; i++) {
-                get(peers.journal("b").joined(server(peers, i), runs.get(i)));
+                get(voters.journal("b").recordJoin(server(voters, i), runIds.get(i)));
             }
-            var again = UUID.randomUUID();
-            get(peers.journal("b").booted(server(peers, 1), again));
-            assertThat(get(peers.journal("b").found(server(peers, 1), again, false)))
-                    .isInstanceOf(ClusterFormation.Answer.Refused.class);
+            var newRunId = UUID.randomUUID();
+            get(voters.journal("b").recordBoot(server(voters, 1), newRunId));
+            assertThat(get(voters.journal("b").requestFounding(server(voters, 1), newRunId, false)))
+                    .isInstanceOf(ClusterFormation.FoundingResult.Refused.class);
 
-            get(peers.journal("a").booted(server(peers, 0), UUID.randomUUID()));
-            assertThat(get(peers.journal("b").found(server(peers, 1), again, false)))
-                    .isEqualTo(new ClusterFormation.Answer.Granted(2));
+            get(voters.journal("a").recordBoot(server(voters, 0), UUID.randomUUID()));
+            assertThat(get(voters.journal("b").requestFounding(server(voters, 1), newRunId, false)))
+                    .isEqualTo(new ClusterFormation.FoundingResult.Granted(2));
             org.awaitility.Awaitility.await()
-                    .atMost(Peers.LONG)
-                    .until(() -> peers.journal("c").newestGeneration() == 2);
+                    .atMost(TestVoters.TIMEOUT)
+                    .until(() -> voters.journal("c").newestGeneration() == 2);
         }
     }
 
-    private static ServerName server(Peers peers, int i) {
-        return new ServerName(peers.names().get(i));
+    private static ServerName server(TestVoters voters, int i) {
+        return new ServerName(voters.names().get(i));
     }
 }

@@ -1,6 +1,6 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.Peers.get;
+import static dev.belay.persistence.raft.TestVoters.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -25,84 +25,84 @@ import org.junit.jupiter.api.io.TempDir;
  */
 class PausedLeaderTest {
     private static final ServerName ALPHA = new ServerName("alpha");
-    private static final Incarnation FIRST = new Incarnation(1);
+    private static final Incarnation INCARNATION = new Incarnation(1);
 
     /** With a JVM of its own. */
-    private static final Duration START = Duration.ofSeconds(150);
+    private static final Duration STARTUP_TIMEOUT = Duration.ofSeconds(150);
 
     /** Where {@code localhost} is for c; all others have it at 127.0.0.1. */
-    private static final String HOME_OF_C = "127.0.0.2";
+    private static final String LOCALHOST_OF_C = "127.0.0.2";
 
     /** A leader that hears nobody gives up after twice that; this one is to believe in itself. */
-    private static final Duration LONG_PATIENCE = Duration.ofSeconds(30);
+    private static final Duration LONG_ELECTION_TIMEOUT = Duration.ofSeconds(30);
 
-    @TempDir Path folder;
+    @TempDir Path directory;
 
     private volatile boolean isUp;
 
     /** When it asked. */
-    private final List<Long> questions = new CopyOnWriteArrayList<>();
+    private final List<Long> requestTimes = new CopyOnWriteArrayList<>();
 
-    private record Answer(long asked, Verdict verdict) {}
+    private record Renewal(long requestNanos, Verdict verdict) {}
 
-    private final List<Answer> answers = new CopyOnWriteArrayList<>();
+    private final List<Renewal> renewals = new CopyOnWriteArrayList<>();
 
     @Test
-    void aLeaderThatSleptThroughItsServersFencingDoesNotRenewItsLease() throws Exception {
-        var ports = Peers.freePorts(3);
-        try (var toA = new Relay(HOME_OF_C, "127.0.0.1", ports.get(0));
-                var toB = new Relay(HOME_OF_C, "127.0.0.1", ports.get(1));
-                var toC = new Relay("127.0.0.1", HOME_OF_C, ports.get(2));
-                var peers = peers(ports, false)) {
-            var c = ForeignVoter.start(peers.settings("c"), this::hear, "env", elsewhere());
+    void resumedLeaderDeniesLeaseOfServerFencedDuringPause() throws Exception {
+        var ports = TestVoters.freePorts(3);
+        try (var proxyToA = new PausableTcpProxy(LOCALHOST_OF_C, "127.0.0.1", ports.get(0));
+                var proxyToB = new PausableTcpProxy(LOCALHOST_OF_C, "127.0.0.1", ports.get(1));
+                var proxyToC = new PausableTcpProxy("127.0.0.1", LOCALHOST_OF_C, ports.get(2));
+                var voters = createVoters(ports, false)) {
+            var processC = VoterProcess.start(voters.settings("c"), this::onOutputLine, "env", hostsFileOverride());
             try {
-                peers.start("a");
-                peers.start("b");
-                await().atMost(START).until(() -> isUp);
-                sleepThroughTheFencing(peers, c, List.of(toA, toB, toC));
+                voters.start("a");
+                voters.start("b");
+                await().atMost(STARTUP_TIMEOUT).until(() -> isUp);
+                assertLeaseDeniedAfterFencingDuringPause(voters, processC, List.of(proxyToA, proxyToB, proxyToC));
             } finally {
-                c.destroyForcibly().waitFor();
+                processC.destroyForcibly().waitFor();
             }
         }
     }
 
     /** Its settings name nobody else: it founded the journal, and the others joined later. */
     @Test
-    void aFounderThatSleptThroughItsServersFencingCountsThoseThatJoined() throws Exception {
-        var ports = Peers.freePorts(3);
-        try (var toA = new Relay(HOME_OF_C, "127.0.0.1", ports.get(0));
-                var toB = new Relay(HOME_OF_C, "127.0.0.1", ports.get(1));
-                var toC = new Relay("127.0.0.1", HOME_OF_C, ports.get(2));
-                var peers = peers(ports, true)) {
-            var all = peers.settings("c").voters();
-            var c = ForeignVoter.start(alone(peers.settings("c")), this::hear, "env", elsewhere());
+    void resumedLeaderDeniesLeaseWhenItsSettingsListOnlyItself() throws Exception {
+        var ports = TestVoters.freePorts(3);
+        try (var proxyToA = new PausableTcpProxy(LOCALHOST_OF_C, "127.0.0.1", ports.get(0));
+                var proxyToB = new PausableTcpProxy(LOCALHOST_OF_C, "127.0.0.1", ports.get(1));
+                var proxyToC = new PausableTcpProxy("127.0.0.1", LOCALHOST_OF_C, ports.get(2));
+                var voters = createVoters(ports, true)) {
+            var allVoters = voters.settings("c").voters();
+            var processC = VoterProcess.start(asSoleFounder(voters.settings("c")), this::onOutputLine, "env", hostsFileOverride());
             try {
-                await().atMost(START).until(() -> isUp);
-                peers.start("a");
-                peers.start("b");
-                await().atMost(START)
+                await().atMost(STARTUP_TIMEOUT).until(() -> isUp);
+                voters.start("a");
+                voters.start("b");
+                await().atMost(STARTUP_TIMEOUT)
                         .ignoreExceptions()
                         .until(() -> {
-                            var _ = peers.journal("a").changeVoters(all);
-                            var _ = peers.journal("b").changeVoters(all);
-                            c.outputWriter().append(ForeignVoter.change(all)).flush();
-                            return peers.journal("a").counted().size() == 3
-                                    && peers.journal("b").counted().size() == 3;
+                            var _ = voters.journal("a").changeVoters(allVoters);
+                            var _ = voters.journal("b").changeVoters(allVoters);
+                            processC.outputWriter().append(VoterProcess.changeVotersLine(allVoters)).flush();
+                            return voters.journal("a").voterIds().size() == 3
+                                    && voters.journal("b").voterIds().size() == 3;
                         });
-                sleepThroughTheFencing(peers, c, List.of(toA, toB, toC));
+                assertLeaseDeniedAfterFencingDuringPause(voters, processC, List.of(proxyToA, proxyToB, proxyToC));
             } finally {
-                c.destroyForcibly().waitFor();
+                processC.destroyForcibly().waitFor();
             }
         }
     }
 
-    private static JournalSettings alone(JournalSettings founder) {
-        var own = String.valueOf(founder.voters().get(founder.node()));
+    private static JournalSettings asSoleFounder(JournalSettings founder) {
+        var address = String.valueOf(founder.voters().get(founder.node()));
         return new JournalSettings(
                 founder.node(),
-                Map.of(founder.node(), own),
-                JournalSettings.Beginning.FOUNDS,
-                founder.folder(),
+                Map.of(founder.node(), address),
+                JournalSettings.BootstrapMode.CREATE,
+                founder.directory(),
                 founder.electionTimeoutMin(),
                 Duration.ofSeconds(8),
                 founder.attemptTimeout(),
@@ -110,56 +110,56 @@ class PausedLeaderTest {
                 founder.snapshotThreshold());
     }
 
-    private Peers peers(List<Integer> ports, boolean isChanging) {
-        return Peers.at(
-                folder,
+    private TestVoters createVoters(List<Integer> ports, boolean dynamicVoters) {
+        return TestVoters.withAddresses(
+                directory,
                 Map.of(
                         "a", "localhost:" + ports.get(0),
                         "b", "localhost:" + ports.get(1),
                         "c", "localhost:" + ports.get(2)),
                 settings ->
-                        (isChanging ? settings.with(JournalSettings.Beginning.JOINS) : settings)
+                        (dynamicVoters ? settings.withBootstrapMode(JournalSettings.BootstrapMode.JOIN) : settings)
                                 .withElectionTimeouts(
                                         Duration.ofSeconds(1),
                                         settings.node().equals("c")
-                                                ? LONG_PATIENCE
+                                                ? LONG_ELECTION_TIMEOUT
                                                 : Duration.ofSeconds(2)));
     }
 
-    private String elsewhere() throws IOException {
-        var hosts = Files.writeString(folder.resolve("hosts"), HOME_OF_C + " localhost\n");
+    private String hostsFileOverride() throws IOException {
+        var hosts = Files.writeString(directory.resolve("hosts"), LOCALHOST_OF_C + " localhost\n");
         return "JDK_JAVA_OPTIONS=-Djdk.net.hosts.file=" + hosts;
     }
 
     /** It goes on a while before anybody can tell it what it has missed. */
-    private void sleepThroughTheFencing(Peers peers, Process c, List<Relay> cables)
+    private void assertLeaseDeniedAfterFencingDuringPause(TestVoters voters, Process processC, List<PausableTcpProxy> proxies)
             throws Exception {
-        peers.letLead("c");
-        append(peers, 1, new JournalGuard.Admits(ALPHA, FIRST));
-        c.outputWriter().append(ALPHA.value()).append('\n').flush();
-        await().atMost(Peers.LONG).until(() -> verdictsSince(0).contains(Verdict.GRANTED));
+        voters.forceLeader("c");
+        append(voters, 1, new JournalGuard.Admits(ALPHA, INCARNATION));
+        processC.outputWriter().append(ALPHA.value()).append('\n').flush();
+        await().atMost(TestVoters.TIMEOUT).until(() -> verdictsSince(0).contains(Verdict.GRANTED));
 
-        signal(c, "STOP");
-        cables.forEach(Relay::hold);
-        append(peers, 2, new JournalGuard.Fences(ALPHA, FIRST));
-        long fenced = System.nanoTime();
-        signal(c, "CONT");
-        await().atMost(Peers.LONG)
-                .until(() -> questions.stream().filter(asked -> asked > fenced).count() >= 10);
-        cables.forEach(Relay::release);
+        signal(processC, "STOP");
+        proxies.forEach(PausableTcpProxy::pause);
+        append(voters, 2, new JournalGuard.Fences(ALPHA, INCARNATION));
+        long fencedNanos = System.nanoTime();
+        signal(processC, "CONT");
+        await().atMost(TestVoters.TIMEOUT)
+                .until(() -> requestTimes.stream().filter(requestNanos -> requestNanos > fencedNanos).count() >= 10);
+        proxies.forEach(PausableTcpProxy::resume);
 
-        await().atMost(Peers.LONG).until(() -> verdictsSince(fenced).size() >= 10);
-        assertThat(verdictsSince(fenced)).containsOnly(Verdict.FENCED);
+        await().atMost(TestVoters.TIMEOUT).until(() -> verdictsSince(fencedNanos).size() >= 10);
+        assertThat(verdictsSince(fencedNanos)).containsOnly(Verdict.FENCED);
     }
 
-    private List<Verdict> verdictsSince(long moment) {
-        return answers.stream()
-                .filter(answer -> answer.asked() > moment)
-                .map(Answer::verdict)
+    private List<Verdict> verdictsSince(long sinceNanos) {
+        return renewals.stream()
+                .filter(renewal -> renewal.requestNanos() > sinceNanos)
+                .map(Renewal::verdict)
                 .toList();
     }
 
-    private static void append(Peers peers, long sequenceNr, JournalGuard guard) {
+    private static void append(TestVoters voters, long sequenceNr, JournalGuard guard) {
         var append =
                 new Command.Append(
                         "server|alpha",
@@ -167,7 +167,7 @@ class PausedLeaderTest {
                         true,
                         List.of(new StoredEvent(sequenceNr, new byte[1])),
                         List.of(guard));
-        assertThat(get(peers.journal("a").append(append))).isEqualTo(new Reply.Done());
+        assertThat(get(voters.journal("a").append(append))).isEqualTo(new JournalReply.Done());
     }
 
     private static void signal(Process process, String signal) throws Exception {
@@ -178,14 +178,14 @@ class PausedLeaderTest {
                 .isZero();
     }
 
-    private void hear(String line) {
-        if (line.equals(ForeignVoter.UP)) {
+    private void onOutputLine(String line) {
+        if (line.equals(VoterProcess.UP)) {
             isUp = true;
         } else if (line.startsWith("asks ")) {
-            questions.add(Long.parseLong(line.split(" ")[1]));
+            requestTimes.add(Long.parseLong(line.split(" ")[1]));
         } else if (line.startsWith("hears ")) {
-            var words = line.split(" ");
-            answers.add(new Answer(Long.parseLong(words[1]), Verdict.valueOf(words[2])));
+            var tokens = line.split(" ");
+            renewals.add(new Renewal(Long.parseLong(tokens[1]), Verdict.valueOf(tokens[2])));
         }
     }
 }

@@ -16,31 +16,31 @@ import org.junit.jupiter.api.Test;
 class RatisConfigTest {
     /** With pools made as Ratis makes them. */
     @Test
-    void aVoterHasThreadsForSeveralWhoAskAtOnce() throws Exception {
-        var p =
-                RatisConfig.server(
+    void threadPoolsServeConcurrentRequests() throws Exception {
+        var properties =
+                RatisConfig.serverProperties(
                         JournalSettings.of("a", Map.of("a", "127.0.0.1:1"), Path.of("/unused")),
                         "127.0.0.1",
                         1);
 
-        assertTogether(4, ThreadPool.serverCached(p), ThreadPool.serverSize(p));
-        assertTogether(4, ThreadPool.clientCached(p), ThreadPool.clientSize(p));
-        assertTogether(
+        assertRunsConcurrently(4, ThreadPool.serverCached(properties), ThreadPool.serverSize(properties));
+        assertRunsConcurrently(4, ThreadPool.clientCached(properties), ThreadPool.clientSize(properties));
+        assertRunsConcurrently(
                 4,
-                GrpcConfigKeys.Server.asyncRequestThreadPoolCached(p),
-                GrpcConfigKeys.Server.asyncRequestThreadPoolSize(p));
+                GrpcConfigKeys.Server.asyncRequestThreadPoolCached(properties),
+                GrpcConfigKeys.Server.asyncRequestThreadPoolSize(properties));
     }
 
     /** Each waits for all others: none could end if one had to wait for a thread. */
-    private static void assertTogether(int tasks, boolean cached, int size) throws Exception {
-        var all = new CyclicBarrier(tasks);
+    private static void assertRunsConcurrently(int taskCount, boolean cached, int size) throws Exception {
+        var barrier = new CyclicBarrier(taskCount);
         try (var pool = ConcurrentUtils.newThreadPoolWithMax(cached, size, "test")) {
-            var running = new ArrayList<Future<Integer>>();
-            for (int i = 0; i < tasks; i++) {
-                running.add(pool.submit(() -> all.await(10, TimeUnit.SECONDS)));
+            var futures = new ArrayList<Future<Integer>>();
+            for (int i = 0; i < taskCount; i++) {
+                futures.add(pool.submit(() -> barrier.await(10, TimeUnit.SECONDS)));
             }
-            for (var task : running) {
-                assertThat(task.get()).isBetween(0, tasks - 1);
+            for (var task : futures) {
+                assertThat(task.get()).isBetween(0, taskCount - 1);
             }
         }
     }

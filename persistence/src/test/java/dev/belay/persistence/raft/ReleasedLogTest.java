@@ -32,30 +32,30 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * A voter's log of each release: what it leads to is what that release told of it. {@code
- * ReleasedDataTest} looks at all that a cluster stored, but needs QEMU.
+ * FirstReleaseDataTest} looks at all that a cluster stored, but needs QEMU.
  */
 class ReleasedLogTest {
-    private static final Path RELEASED = Path.of("../src/test/releases").toAbsolutePath();
+    private static final Path RELEASES_DIR = Path.of("../src/test/releases").toAbsolutePath();
 
-    @TempDir Path folder;
+    @TempDir Path directory;
 
     @Test
-    void theLogOfTheLastReleaseIsRead() throws Exception {
-        everyCommandIsAppliedAndEveryEventIsRead("0.3.0");
+    void readsLogOfLatestRelease() throws Exception {
+        appliesAllCommandsAndReadsAllEvents("0.3.0");
     }
 
     @Tag("update")
     @ParameterizedTest
     @ValueSource(strings = {"126c844", "0.1.0", "0.2.0"})
-    void everyCommandIsAppliedAndEveryEventIsRead(String release) throws Exception {
-        var told =
+    void appliesAllCommandsAndReadsAllEvents(String release) throws Exception {
+        var expectedTypes =
                 Pattern.compile("\"event\":\\{\"type\":\"(\\w+)\"")
                         .matcher(
-                                Files.readString(RELEASED.resolve(release).resolve("events.json")));
+                                Files.readString(RELEASES_DIR.resolve(release).resolve("events.json")));
 
         assertThat(eventTypes(release))
                 .isNotEmpty()
-                .isEqualTo(told.results().map((MatchResult event) -> event.group(1)).toList());
+                .isEqualTo(expectedTypes.results().map((MatchResult event) -> event.group(1)).toList());
     }
 
     private List<String> eventTypes(String release) throws Exception {
@@ -78,30 +78,30 @@ class ReleasedLogTest {
     }
 
     private List<HistoryEntry> history(String release) throws Exception {
-        try (var store = JournalStore.open(folder.resolve("journal.mv"))) {
+        try (var store = JournalStore.open(directory.resolve("journal.mv"))) {
             var logic = new JournalLogic(store, List.of("alpha", "bravo", "witness"));
-            for (var entry : log(release, "bravo")) {
+            for (var entry : readLog(release, "bravo")) {
                 if (entry.hasStateMachineLogEntry()) {
                     var command = entry.getStateMachineLogEntry().getLogData().toByteArray();
                     assertThat(ReplyCodec.decode(logic.apply(entry.getIndex(), command)))
-                            .isNotInstanceOf(Reply.Malformed.class);
+                            .isNotInstanceOf(JournalReply.Malformed.class);
                 }
             }
-            return ((Reply.History) logic.query(new Query.History(1, 1000, 1 << 24))).entries();
+            return ((JournalReply.History) logic.query(new Query.History(1, 1000, 1 << 24))).entries();
         }
     }
 
-    private List<LogEntryProto> log(String release, String voter)
+    private List<LogEntryProto> readLog(String release, String voter)
             throws IOException, InterruptedException {
-        var archive = RELEASED.resolve(release).resolve("data.tar.xz").toString();
+        var archive = RELEASES_DIR.resolve(release).resolve("data.tar.xz").toString();
         var tar =
                 new ProcessBuilder("tar", "xJf", archive, voter + "/data/journal/raft")
-                        .directory(folder.toFile())
+                        .directory(directory.toFile())
                         .inheritIO()
                         .start();
         assertThat(tar.waitFor()).isZero();
         var entries = new ArrayList<LogEntryProto>();
-        try (var files = Files.walk(folder)) {
+        try (var files = Files.walk(directory)) {
             var segments =
                     files.map(LogSegmentPath::matchLogSegment)
                             .filter(Objects::nonNull)

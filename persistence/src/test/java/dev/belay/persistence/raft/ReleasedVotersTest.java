@@ -3,8 +3,8 @@ package dev.belay.persistence.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.cluster.ClusterVersion;
-import dev.belay.persistence.kryo.testing.AnyValue;
-import dev.belay.persistence.kryo.testing.ReleasedBuild;
+import dev.belay.persistence.kryo.testing.RandomValueGenerator;
+import dev.belay.persistence.kryo.testing.ReleaseClassLoader;
 import java.io.IOException;
 import java.lang.reflect.Method;
 import java.lang.reflect.RecordComponent;
@@ -29,113 +29,113 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("update")
 class ReleasedVotersTest {
     // Names in strings are those in the last release's jars. They do not follow renames.
-    private static final String RAFT = "dev.belay.persistence.raft.";
-    private static final int VALUES = 2000;
+    private static final String RAFT_PACKAGE = "dev.belay.persistence.raft.";
+    private static final int SAMPLE_COUNT = 2000;
     private static final List<String> VOTERS = List.of("alpha", "bravo", "web");
-    private static final ReleasedBuild RELEASED = ReleasedBuild.last();
+    private static final ReleaseClassLoader RELEASED_BUILD = ReleaseClassLoader.forLastRelease();
 
     /** What is said only from the next version on, or, as for Raise, to get there. */
-    private static final Predicate<Object> UNDERSTOOD =
+    private static final Predicate<Object> SUPPORTED_BY_RELEASE =
             value ->
-                    !(value instanceof Command.RaiseVersion)
-                            && !(value instanceof Reply.Status(_, _, var version)
+                    !(value instanceof Command.UpgradeVersion)
+                            && !(value instanceof JournalReply.Status(_, _, var version)
                                     && version != ClusterVersion.FIRST);
 
-    @TempDir Path folder;
+    @TempDir Path directory;
 
     @AfterAll
     static void close() throws IOException {
-        RELEASED.close();
+        RELEASED_BUILD.close();
     }
 
-    private static Method method(String type, String name, Class<?>... of)
+    private static Method releasedMethod(String className, String name, Class<?>... parameterTypes)
             throws ReflectiveOperationException {
-        var method = RELEASED.loadClass(RAFT + type).getDeclaredMethod(name, of);
+        var method = RELEASED_BUILD.loadClass(RAFT_PACKAGE + className).getDeclaredMethod(name, parameterTypes);
         method.setAccessible(true);
         return method;
     }
 
     /** Reads the bytes and writes them again. */
-    private static byte[] again(String codec, byte[] bytes)
+    private static byte[] roundTripThroughRelease(String codec, byte[] bytes)
             throws ReflectiveOperationException {
-        var decode = method(codec, "decode", byte[].class);
-        var read = decode.invoke(null, bytes);
-        return (byte[]) method(codec, "encode", decode.getReturnType()).invoke(null, read);
+        var decode = releasedMethod(codec, "decode", byte[].class);
+        var decoded = decode.invoke(null, bytes);
+        return (byte[]) releasedMethod(codec, "encode", decode.getReturnType()).invoke(null, decoded);
     }
 
     @Test
-    void votersOfTheLastReleaseReadWhatThisBuildSays() throws Exception {
+    void previousReleaseDecodesMessagesOfCurrentBuild() throws Exception {
         for (var bytes : currentCommands()) {
-            assertThat(again("CommandCodec", bytes)).isEqualTo(bytes);
+            assertThat(roundTripThroughRelease("CommandCodec", bytes)).isEqualTo(bytes);
         }
-        var values = new AnyValue(new Random(1));
-        for (int k = 0; k < VALUES; k++) {
-            var query = QueryCodec.encode((Query) values.of(Query.class));
-            assertThat(again("QueryCodec", query)).isEqualTo(query);
-            var reply = (Reply) values.of(Reply.class);
-            if (UNDERSTOOD.test(reply)) {
+        var generator = new RandomValueGenerator(new Random(1));
+        for (int i = 0; i < SAMPLE_COUNT; i++) {
+            var query = QueryCodec.encode((Query) generator.generate(Query.class));
+            assertThat(roundTripThroughRelease("QueryCodec", query)).isEqualTo(query);
+            var reply = (JournalReply) generator.generate(JournalReply.class);
+            if (SUPPORTED_BY_RELEASE.test(reply)) {
                 var bytes = ReplyCodec.encode(reply);
-                assertThat(again("ReplyCodec", bytes)).as("%s", reply).isEqualTo(bytes);
+                assertThat(roundTripThroughRelease("ReplyCodec", bytes)).as("%s", reply).isEqualTo(bytes);
             }
         }
     }
 
     private static List<byte[]> currentCommands() {
-        var values = new AnyValue(new Random(2));
-        var all = new ArrayList<byte[]>();
-        while (all.size() < VALUES) {
-            var command = (Command) values.of(Command.class);
-            if (UNDERSTOOD.test(command)) {
-                var request = new CommandCodec.Request(new UUID(2, all.size()), command);
-                all.add(CommandCodec.encode(request));
+        var generator = new RandomValueGenerator(new Random(2));
+        var commands = new ArrayList<byte[]>();
+        while (commands.size() < SAMPLE_COUNT) {
+            var command = (Command) generator.generate(Command.class);
+            if (SUPPORTED_BY_RELEASE.test(command)) {
+                var request = new CommandCodec.Request(new UUID(2, commands.size()), command);
+                commands.add(CommandCodec.encode(request));
             }
         }
-        return all;
+        return commands;
     }
 
     private static List<byte[]> releasedCommands() throws ReflectiveOperationException {
-        var request = RELEASED.loadClass(RAFT + "CommandCodec$Request");
-        var make =
-                request.getDeclaredConstructor(
-                        Arrays.stream(request.getRecordComponents())
+        var requestClass = RELEASED_BUILD.loadClass(RAFT_PACKAGE + "CommandCodec$Request");
+        var constructor =
+                requestClass.getDeclaredConstructor(
+                        Arrays.stream(requestClass.getRecordComponents())
                                 .map(RecordComponent::getType)
                                 .toArray(Class<?>[]::new));
-        make.setAccessible(true);
-        var encode = method("CommandCodec", "encode", request);
-        var values = new AnyValue(new Random(2));
-        var all = new ArrayList<byte[]>();
-        while (all.size() < VALUES) {
-            var command = values.of(RELEASED.loadClass(RAFT + "Command"));
-            if (UNDERSTOOD.test(command)) {
-                all.add(
+        constructor.setAccessible(true);
+        var encode = releasedMethod("CommandCodec", "encode", requestClass);
+        var generator = new RandomValueGenerator(new Random(2));
+        var commands = new ArrayList<byte[]>();
+        while (commands.size() < SAMPLE_COUNT) {
+            var command = generator.generate(RELEASED_BUILD.loadClass(RAFT_PACKAGE + "Command"));
+            if (SUPPORTED_BY_RELEASE.test(command)) {
+                commands.add(
                         (byte[])
                                 encode.invoke(
-                                        null, make.newInstance(new UUID(2, all.size()), command)));
+                                        null, constructor.newInstance(new UUID(2, commands.size()), command)));
             }
         }
-        return all;
+        return commands;
     }
 
     /** One that differed would fall apart from the others, and nobody would notice. */
     @Test
-    void votersOfBothBuildsComeToTheSameState() throws Exception {
+    void bothBuildsReachSameState() throws Exception {
         var commands = releasedCommands();
         commands.addAll(currentCommands());
 
-        var released = releasedSnapshot(commands);
-        var present = currentSnapshot(commands);
+        var releasedSnapshot = releasedSnapshot(commands);
+        var currentSnapshot = currentSnapshot(commands);
 
-        assertThat(present).hasSameBinaryContentAs(released);
-        assertThat(Files.size(present)).isGreaterThan(VALUES);
-        restored(present);
-        var store = folder.resolve("from-release.mv");
-        SnapshotFile.restore(released, store);
+        assertThat(currentSnapshot).hasSameBinaryContentAs(releasedSnapshot);
+        assertThat(Files.size(currentSnapshot)).isGreaterThan(SAMPLE_COUNT);
+        assertReleaseCanRestore(currentSnapshot);
+        var store = directory.resolve("from-release.mv");
+        SnapshotFile.restore(releasedSnapshot, store);
         assertThat(store).exists();
     }
 
     private Path currentSnapshot(List<byte[]> commands) throws IOException {
-        var file = folder.resolve("current.snapshot");
-        try (var store = JournalStore.open(folder.resolve("current.mv"))) {
+        var file = directory.resolve("current.snapshot");
+        try (var store = JournalStore.open(directory.resolve("current.mv"))) {
             var logic = new JournalLogic(store, VOTERS);
             for (int k = 0; k < commands.size(); k++) {
                 logic.apply(k + 1L, commands.get(k));
@@ -148,23 +148,23 @@ class ReleasedVotersTest {
     }
 
     private Path releasedSnapshot(List<byte[]> commands) throws Exception {
-        var file = folder.resolve("released.snapshot");
-        var type = RELEASED.loadClass(RAFT + "JournalStore");
+        var file = directory.resolve("released.snapshot");
+        var storeClass = RELEASED_BUILD.loadClass(RAFT_PACKAGE + "JournalStore");
         try (var store =
                 (AutoCloseable)
-                        method("JournalStore", "open", Path.class)
-                                .invoke(null, folder.resolve("released.mv"))) {
-            var make =
-                    RELEASED.loadClass(RAFT + "JournalLogic")
-                            .getDeclaredConstructor(type, Collection.class);
-            make.setAccessible(true);
-            var logic = make.newInstance(store, VOTERS);
-            var apply = method("JournalLogic", "apply", long.class, byte[].class);
+                        releasedMethod("JournalStore", "open", Path.class)
+                                .invoke(null, directory.resolve("released.mv"))) {
+            var constructor =
+                    RELEASED_BUILD.loadClass(RAFT_PACKAGE + "JournalLogic")
+                            .getDeclaredConstructor(storeClass, Collection.class);
+            constructor.setAccessible(true);
+            var logic = constructor.newInstance(store, VOTERS);
+            var apply = releasedMethod("JournalLogic", "apply", long.class, byte[].class);
             for (int k = 0; k < commands.size(); k++) {
                 apply.invoke(logic, k + 1L, commands.get(k));
             }
-            try (var view = (AutoCloseable) method("JournalStore", "view").invoke(store)) {
-                method("SnapshotFile", "write", view.getClass(), Path.class)
+            try (var view = (AutoCloseable) releasedMethod("JournalStore", "view").invoke(store)) {
+                releasedMethod("SnapshotFile", "write", view.getClass(), Path.class)
                         .invoke(null, view, file);
             }
         }
@@ -172,9 +172,9 @@ class ReleasedVotersTest {
     }
 
     /** Reads a snapshot, which fails where a table is not known. */
-    private void restored(Path snapshot) throws Exception {
-        var store = folder.resolve("restored.mv");
-        method("SnapshotFile", "restore", Path.class, Path.class)
+    private void assertReleaseCanRestore(Path snapshot) throws Exception {
+        var store = directory.resolve("restored.mv");
+        releasedMethod("SnapshotFile", "restore", Path.class, Path.class)
                 .invoke(null, snapshot, store);
         assertThat(store).exists();
     }

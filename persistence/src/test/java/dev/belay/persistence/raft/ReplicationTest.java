@@ -1,8 +1,8 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.Peers.event;
-import static dev.belay.persistence.raft.Peers.get;
-import static dev.belay.persistence.raft.Peers.texts;
+import static dev.belay.persistence.raft.TestVoters.event;
+import static dev.belay.persistence.raft.TestVoters.get;
+import static dev.belay.persistence.raft.TestVoters.readEventTexts;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -17,60 +17,60 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /** Three voters on their disks: what is acknowledged stays, whoever is lost. */
 @Execution(ExecutionMode.CONCURRENT)
 class ReplicationTest {
-    @TempDir Path folder;
+    @TempDir Path directory;
 
     @Test
-    void writesGoOnWhenTheLeaderIsLost() {
-        try (var peers = Peers.start(folder, 3)) {
-            var leader = peers.leader();
-            var follower = peers.anyBut(leader);
-            assertThat(get(follower.append(event("vm|a", 1, "one")))).isEqualTo(new Reply.Done());
+    void writesContinueAfterLeaderIsLost() {
+        try (var voters = TestVoters.start(directory, 3)) {
+            var leader = voters.awaitLeader();
+            var follower = voters.anyJournalExcept(leader);
+            assertThat(get(follower.append(event("vm|a", 1, "one")))).isEqualTo(new JournalReply.Done());
 
-            peers.stop(leader);
+            voters.stop(leader);
 
-            assertThat(get(follower.append(event("vm|a", 2, "two")))).isEqualTo(new Reply.Done());
-            assertThat(texts(follower, "vm|a")).containsExactly("one", "two");
-            peers.start(leader);
-            await().atMost(Peers.LONG).until(() -> peers.journal(leader).newestOffset() == 2);
-            assertThat(peers.fatal).isEmpty();
+            assertThat(get(follower.append(event("vm|a", 2, "two")))).isEqualTo(new JournalReply.Done());
+            assertThat(readEventTexts(follower, "vm|a")).containsExactly("one", "two");
+            voters.start(leader);
+            await().atMost(TestVoters.TIMEOUT).until(() -> voters.journal(leader).newestOffset() == 2);
+            assertThat(voters.fatalErrors).isEmpty();
         }
     }
 
     /** Whoever says so to an operator must not go by what it knew before. */
     @Test
-    void aVoterThatIsLeftAloneKnowsNoLeader() {
-        try (var peers = Peers.start(folder, 3)) {
-            var left = peers.anyBut(peers.leader());
-            await().atMost(Peers.LONG).until(() -> left.hearsQuorum() && left.isLed());
-            peers.names().stream().filter(name -> peers.journal(name) != left).forEach(peers::stop);
-            await().atMost(Peers.LONG).until(() -> !left.isLed());
-            assertThat(left.hearsQuorum()).isFalse();
+    void lastRemainingVoterReportsNoLeader() {
+        try (var voters = TestVoters.start(directory, 3)) {
+            var survivor = voters.anyJournalExcept(voters.awaitLeader());
+            await().atMost(TestVoters.TIMEOUT).until(() -> survivor.hasQuorumContact() && survivor.hasLeader());
+            voters.names().stream().filter(name -> voters.journal(name) != survivor).forEach(voters::stop);
+            await().atMost(TestVoters.TIMEOUT).until(() -> !survivor.hasLeader());
+            assertThat(survivor.hasQuorumContact()).isFalse();
         }
     }
 
     @Test
-    void acknowledgedWritesSurviveARestartOfAll() {
-        try (var peers = Peers.start(folder, 3)) {
+    void acknowledgedWritesSurviveRestartOfAllVoters() {
+        try (var voters = TestVoters.start(directory, 3)) {
             IntStream.rangeClosed(1, 20)
-                    .forEach(i -> get(peers.journal("a").append(event("vm|a", i, "e" + i))));
-            peers.stopAll();
-            peers.names().forEach(peers::start);
+                    .forEach(i -> get(voters.journal("a").append(event("vm|a", i, "e" + i))));
+            voters.stopAll();
+            voters.names().forEach(voters::start);
 
-            assertThat(texts(peers.journal("b"), "vm|a")).hasSize(20).endsWith("e20");
-            assertThat(get(peers.journal("c").highest("vm|a"))).isEqualTo(20);
+            assertThat(readEventTexts(voters.journal("b"), "vm|a")).hasSize(20).endsWith("e20");
+            assertThat(get(voters.journal("c").highestSequenceNr("vm|a"))).isEqualTo(20);
         }
     }
 
     @Test
-    void aRepeatedRequestIsStoredOnceAndAnsweredAlike() {
-        try (var peers = Peers.start(folder, 3)) {
-            var journal = peers.journal("a");
+    void duplicateRequestIsStoredOnceAndGetsSameReply() {
+        try (var voters = TestVoters.start(directory, 3)) {
+            var journal = voters.journal("a");
             var id = UUID.randomUUID();
-            assertThat(get(journal.tell(id, event("vm|a", 1, "x")))).isEqualTo(new Reply.Done());
-            assertThat(get(peers.journal("b").tell(id, event("vm|a", 1, "x"))))
-                    .isEqualTo(new Reply.Done());
-            assertThat(get(journal.append(event("vm|a", 1, "y")))).isEqualTo(new Reply.Conflict(1));
-            assertThat(texts(journal, "vm|a")).containsExactly("x");
+            assertThat(get(journal.submit(id, event("vm|a", 1, "x")))).isEqualTo(new JournalReply.Done());
+            assertThat(get(voters.journal("b").submit(id, event("vm|a", 1, "x"))))
+                    .isEqualTo(new JournalReply.Done());
+            assertThat(get(journal.append(event("vm|a", 1, "y")))).isEqualTo(new JournalReply.Conflict(1));
+            assertThat(readEventTexts(journal, "vm|a")).containsExactly("x");
         }
     }
 }

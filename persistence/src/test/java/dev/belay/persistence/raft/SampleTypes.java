@@ -12,11 +12,11 @@ import org.apache.pekko.actor.typed.ActorRef;
 public final class SampleTypes implements KryoTypes {
     public sealed interface Sample {}
 
-    public record Said(String word) implements Sample {}
+    public record TextEvent(String text) implements Sample {}
 
-    public record Referred(ActorRef<String> to) implements Sample {}
+    public record ActorRefEvent(ActorRef<String> to) implements Sample {}
 
-    public record Claimed(ServerName server, Incarnation incarnation)
+    public record GuardedSample(ServerName server, Incarnation incarnation)
             implements Sample, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
@@ -25,12 +25,12 @@ public final class SampleTypes implements KryoTypes {
     }
 
     /** Not registered. */
-    public record Unknown(String word) implements Sample {}
+    public record UnregisteredEvent(String text) implements Sample {}
 
     @Override
     public void register(Registry registry) {
-        registry.persisted(1001, "sample.Said/1", Said.class);
-        registry.persisted(1002, "sample.Referred/1", Referred.class);
-        registry.persisted(1003, "sample.Claimed/1", Claimed.class);
+        registry.persisted(1001, "sample.Said/1", TextEvent.class);
+        registry.persisted(1002, "sample.Referred/1", ActorRefEvent.class);
+        registry.persisted(1003, "sample.Claimed/1", GuardedSample.class);
     }
 }

@@ -3,7 +3,7 @@ package dev.belay.persistence.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
-import dev.belay.persistence.raft.SampleTypes.Referred;
+import dev.belay.persistence.raft.SampleTypes.ActorRefEvent;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -36,61 +36,61 @@ import scala.Option;
  * on three voters.
  */
 class SnapshotContractTest {
-    private static final Duration WAIT = Duration.ofSeconds(60);
-    private static final long ALL = Long.MAX_VALUE;
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final long UNBOUNDED = Long.MAX_VALUE;
     private static final SnapshotSelectionCriteria LATEST = SnapshotSelectionCriteria.latest();
 
-    private static Peers peers;
-    private static JournalSystem journals;
+    private static TestVoters voters;
+    private static JournalActorSystem node;
     private static ActorRef store;
 
     private final String id = "snapshots-" + UUID.randomUUID();
-    private final List<SnapshotMetadata> saved = new ArrayList<>();
+    private final List<SnapshotMetadata> savedSnapshots = new ArrayList<>();
     private TestKit sender;
 
     @BeforeAll
-    static void start(@TempDir Path folder) {
-        peers = JournalSystem.peers(folder);
-        journals = new JournalSystem(peers.journal("a"));
-        store = Persistence.get(journals.system).snapshotStoreFor("", ConfigFactory.empty());
+    static void start(@TempDir Path directory) {
+        voters = JournalActorSystem.startVoters(directory);
+        node = new JournalActorSystem(voters.journal("a"));
+        store = Persistence.get(node.system).snapshotStoreFor("", ConfigFactory.empty());
     }
 
     @AfterAll
     static void stop() {
-        journals.close();
-        peers.close();
+        node.close();
+        voters.close();
     }
 
     @BeforeEach
-    void saveFive() {
-        sender = new TestKit(journals.system);
+    void saveFiveSnapshots() {
+        sender = new TestKit(node.system);
         for (int i = 1; i <= 5; i++) {
-            saved.add(save(SnapshotMetadata.apply(id, i + 10), "s-" + i));
+            savedSnapshots.add(save(SnapshotMetadata.apply(id, i + 10), "s-" + i));
         }
     }
 
     private SnapshotMetadata save(SnapshotMetadata metadata, Object snapshot) {
-        tell(new SaveSnapshot(metadata, snapshot));
-        return sender.expectMsgClass(WAIT, SaveSnapshotSuccess.class).metadata();
+        send(new SaveSnapshot(metadata, snapshot));
+        return sender.expectMsgClass(TIMEOUT, SaveSnapshotSuccess.class).metadata();
     }
 
-    private void tell(Object message) {
+    private void send(Object message) {
         store.tell(message, sender.getRef());
     }
 
     private void expectNone(String persistenceId, SnapshotSelectionCriteria criteria, long to) {
-        tell(new LoadSnapshot(persistenceId, criteria, to));
-        sender.expectMsg(WAIT, new LoadSnapshotResult(Option.empty(), to));
+        send(new LoadSnapshot(persistenceId, criteria, to));
+        sender.expectMsg(TIMEOUT, new LoadSnapshotResult(Option.empty(), to));
     }
 
-    private void expect(SnapshotSelectionCriteria criteria, long to, int number) {
-        tell(new LoadSnapshot(id, criteria, to));
-        var expected = SelectedSnapshot.create(saved.get(number - 1), "s-" + number);
-        sender.expectMsg(WAIT, new LoadSnapshotResult(Option.apply(expected), to));
+    private void expectSnapshot(SnapshotSelectionCriteria criteria, long to, int number) {
+        send(new LoadSnapshot(id, criteria, to));
+        var expected = SelectedSnapshot.create(savedSnapshots.get(number - 1), "s-" + number);
+        sender.expectMsg(TIMEOUT, new LoadSnapshotResult(Option.apply(expected), to));
     }
 
     private static SnapshotSelectionCriteria upTo(long sequenceNr) {
-        return SnapshotSelectionCriteria.create(sequenceNr, ALL);
+        return SnapshotSelectionCriteria.create(sequenceNr, UNBOUNDED);
     }
 
     private static SnapshotSelectionCriteria upTo(SnapshotMetadata metadata) {
@@ -98,98 +98,98 @@ class SnapshotContractTest {
     }
 
     @Test
-    void loadsNothingForAnUnknownId() {
-        expectNone("invalid", LATEST, ALL);
+    void loadsNothingForUnknownId() {
+        expectNone("invalid", LATEST, UNBOUNDED);
     }
 
     @Test
-    void loadsNothingOutsideOfTheTimes() {
-        expectNone(id, SnapshotSelectionCriteria.create(ALL, 100), ALL);
+    void loadsNothingOutsideTimestampRange() {
+        expectNone(id, SnapshotSelectionCriteria.create(UNBOUNDED, 100), UNBOUNDED);
     }
 
     @Test
-    void loadsNothingOutsideOfTheNumbers() {
-        expectNone(id, upTo(7), ALL);
+    void loadsNothingOutsideSequenceNrRange() {
+        expectNone(id, upTo(7), UNBOUNDED);
         expectNone(id, LATEST, 7);
     }
 
     @Test
-    void loadsTheNewest() {
-        expect(LATEST, ALL, 5);
+    void loadsLatestSnapshot() {
+        expectSnapshot(LATEST, UNBOUNDED, 5);
     }
 
     @Test
-    void loadsTheNewestUpToANumber() {
-        expect(upTo(13), ALL, 3);
-        expect(LATEST, 13, 3);
+    void loadsLatestUpToSequenceNr() {
+        expectSnapshot(upTo(13), UNBOUNDED, 3);
+        expectSnapshot(LATEST, 13, 3);
     }
 
     @Test
-    void loadsTheNewestUpToANumberAndATime() {
-        expect(upTo(saved.get(2)), ALL, 3);
-        expect(SnapshotSelectionCriteria.create(ALL, saved.get(2).timestamp()), 13, 3);
+    void loadsLatestUpToSequenceNrAndTimestamp() {
+        expectSnapshot(upTo(savedSnapshots.get(2)), UNBOUNDED, 3);
+        expectSnapshot(SnapshotSelectionCriteria.create(UNBOUNDED, savedSnapshots.get(2).timestamp()), 13, 3);
     }
 
     @Test
-    void deletesOneByItsNumber() {
-        var watcher = new TestKit(journals.system);
-        journals.system.eventStream().subscribe(watcher.getRef(), DeleteSnapshot.class);
-        var metadata = SnapshotMetadata.apply(id, saved.get(2).sequenceNr(), 0);
+    void deletesSnapshotBySequenceNr() {
+        var eventStreamProbe = new TestKit(node.system);
+        node.system.eventStream().subscribe(eventStreamProbe.getRef(), DeleteSnapshot.class);
+        var metadata = SnapshotMetadata.apply(id, savedSnapshots.get(2).sequenceNr(), 0);
         var delete = new DeleteSnapshot(metadata);
-        tell(delete);
-        watcher.expectMsg(WAIT, delete);
-        sender.expectMsg(WAIT, new DeleteSnapshotSuccess(metadata));
-        expect(upTo(metadata.sequenceNr()), ALL, 2);
+        send(delete);
+        eventStreamProbe.expectMsg(TIMEOUT, delete);
+        sender.expectMsg(TIMEOUT, new DeleteSnapshotSuccess(metadata));
+        expectSnapshot(upTo(metadata.sequenceNr()), UNBOUNDED, 2);
     }
 
     @Test
-    void deletesAllUpToANumberAndATime() {
-        var watcher = new TestKit(journals.system);
-        journals.system.eventStream().subscribe(watcher.getRef(), DeleteSnapshots.class);
-        var delete = new DeleteSnapshots(id, upTo(saved.get(2)));
-        tell(delete);
-        watcher.expectMsg(WAIT, delete);
-        sender.expectMsg(WAIT, new DeleteSnapshotsSuccess(upTo(saved.get(2))));
-        expectNone(id, upTo(saved.get(2)), ALL);
-        expect(upTo(saved.get(3)), ALL, 4);
+    void deletesAllUpToSequenceNrAndTimestamp() {
+        var eventStreamProbe = new TestKit(node.system);
+        node.system.eventStream().subscribe(eventStreamProbe.getRef(), DeleteSnapshots.class);
+        var delete = new DeleteSnapshots(id, upTo(savedSnapshots.get(2)));
+        send(delete);
+        eventStreamProbe.expectMsg(TIMEOUT, delete);
+        sender.expectMsg(TIMEOUT, new DeleteSnapshotsSuccess(upTo(savedSnapshots.get(2))));
+        expectNone(id, upTo(savedSnapshots.get(2)), UNBOUNDED);
+        expectSnapshot(upTo(savedSnapshots.get(3)), UNBOUNDED, 4);
     }
 
     @Test
-    void doesNotDeleteWhatIsYounger() {
-        var fourth = saved.get(3);
+    void keepsSnapshotNewerThanTimestampBound() {
+        var fourth = savedSnapshots.get(3);
         var criteria =
                 SnapshotSelectionCriteria.create(fourth.sequenceNr(), fourth.timestamp() - 1);
-        tell(new DeleteSnapshots(id, criteria));
-        sender.expectMsg(WAIT, new DeleteSnapshotsSuccess(criteria));
-        expect(upTo(fourth), ALL, 4);
+        send(new DeleteSnapshots(id, criteria));
+        sender.expectMsg(TIMEOUT, new DeleteSnapshotsSuccess(criteria));
+        expectSnapshot(upTo(fourth), UNBOUNDED, 4);
     }
 
     @Test
-    void overwritesOneOfTheSameNumber() {
-        var fifth = saved.get(4);
-        var again = save(fifth, "s-5-modified");
-        assertThat(again.sequenceNr()).isEqualTo(fifth.sequenceNr());
+    void overwritesSnapshotWithSameSequenceNr() {
+        var fifth = savedSnapshots.get(4);
+        var overwritten = save(fifth, "s-5-modified");
+        assertThat(overwritten.sequenceNr()).isEqualTo(fifth.sequenceNr());
         var loaded = load(upTo(fifth.sequenceNr()));
         assertThat(loaded.snapshot()).isEqualTo("s-5-modified");
         assertThat(loaded.metadata().sequenceNr()).isEqualTo(fifth.sequenceNr());
     }
 
     private SelectedSnapshot load(SnapshotSelectionCriteria criteria) {
-        tell(new LoadSnapshot(id, criteria, ALL));
-        return sender.expectMsgClass(WAIT, LoadSnapshotResult.class).snapshot().get();
+        send(new LoadSnapshot(id, criteria, UNBOUNDED));
+        return sender.expectMsgClass(TIMEOUT, LoadSnapshotResult.class).snapshot().get();
     }
 
     @Test
-    void savesABigOne() {
-        var big = "0".repeat(1 << 20);
-        save(SnapshotMetadata.apply(id, 100), big);
-        assertThat(load(LATEST).snapshot()).isEqualTo(big);
+    void savesLargeSnapshot() {
+        var largeSnapshot = "0".repeat(1 << 20);
+        save(SnapshotMetadata.apply(id, 100), largeSnapshot);
+        assertThat(load(LATEST).snapshot()).isEqualTo(largeSnapshot);
     }
 
     @Test
     void serializesSnapshots() {
         org.apache.pekko.actor.typed.ActorRef<String> ref = Adapter.toTyped(sender.getRef());
-        save(SnapshotMetadata.apply(id, 100), new Referred(ref));
-        assertThat(load(LATEST).snapshot()).isEqualTo(new Referred(ref));
+        save(SnapshotMetadata.apply(id, 100), new ActorRefEvent(ref));
+        assertThat(load(LATEST).snapshot()).isEqualTo(new ActorRefEvent(ref));
     }
 }

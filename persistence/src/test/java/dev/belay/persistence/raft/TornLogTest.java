@@ -1,7 +1,7 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.Peers.event;
-import static dev.belay.persistence.raft.Peers.get;
+import static dev.belay.persistence.raft.TestVoters.event;
+import static dev.belay.persistence.raft.TestVoters.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -16,40 +16,40 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A voter whose log has a hole: the power went, and not all of the last write is on the disk. */
 class TornLogTest {
-    @TempDir Path folder;
+    @TempDir Path directory;
 
     @Test
-    void theVoterSaysWhatToDoAndCatchesUpWhenThatIsDone() throws Exception {
-        try (var peers = Peers.start(folder, 3)) {
+    void reportsRecoveryStepsAndCatchesUpAfterReadmission() throws Exception {
+        try (var voters = TestVoters.start(directory, 3)) {
             for (int i = 1; i <= 5; i++) {
-                get(peers.journal("a").append(event("vm|a", i, new byte[5_000])));
+                get(voters.journal("a").append(event("vm|a", i, new byte[5_000])));
             }
-            awaitCopy(peers, 5);
-            peers.stop("c");
-            tear(peers.folder("c"));
+            awaitCaughtUp(voters, 5);
+            voters.stop("c");
+            corruptLogTail(voters.directory("c"));
 
-            assertThatThrownBy(() -> peers.start("c"))
+            assertThatThrownBy(() -> voters.start("c"))
                     .hasRootCauseInstanceOf(ChecksumException.class);
-            assertThat(peers.forgotten)
+            assertThat(voters.dataLossErrors)
                     .singleElement()
                     .asString()
-                    .contains(peers.folder("c").toString(), "belay server readmit c");
-            assertThat(peers.fatal).isEmpty();
+                    .contains(voters.directory("c").toString(), "belay server readmit c");
+            assertThat(voters.fatalErrors).isEmpty();
 
-            Files.move(peers.folder("c"), folder.resolve("kept"));
-            get(peers.journal("a").readmit("c"));
-            peers.start("c");
-            get(peers.journal("a").append(event("vm|a", 6, "x")));
-            awaitCopy(peers, 6);
+            Files.move(voters.directory("c"), directory.resolve("kept"));
+            get(voters.journal("a").readmit("c"));
+            voters.start("c");
+            get(voters.journal("a").append(event("vm|a", 6, "x")));
+            awaitCaughtUp(voters, 6);
         }
     }
 
-    private static void awaitCopy(Peers peers, long offset) {
-        await().atMost(Peers.LONG).until(() -> peers.journal("c").newestOffset() == offset);
+    private static void awaitCaughtUp(TestVoters voters, long offset) {
+        await().atMost(TestVoters.TIMEOUT).until(() -> voters.journal("c").newestOffset() == offset);
     }
 
-    private static void tear(Path voter) throws IOException {
-        try (var files = Files.walk(voter)) {
+    private static void corruptLogTail(Path voterDirectory) throws IOException {
+        try (var files = Files.walk(voterDirectory)) {
             var log =
                     files.filter(file -> file.getFileName().toString().startsWith("log_inprogress"))
                             .findFirst()

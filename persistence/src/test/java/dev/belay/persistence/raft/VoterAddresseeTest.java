@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 
 /** A node that votes as c.3, and is to get the vote c.5, is asked for both at the same address. */
 class VoterAddresseeTest {
-    private static final RaftPeerId OWN = RaftPeerId.valueOf("c.3");
+    private static final RaftPeerId LOCAL_ID = RaftPeerId.valueOf("c.3");
 
     private static AppendEntriesRequestProto heartbeatFor(RaftPeerId voter) {
         return AppendEntriesRequestProto.newBuilder()
@@ -23,22 +23,22 @@ class VoterAddresseeTest {
     }
 
     @Test
-    void aVoterAnswersForItsOwnVoteAlone() throws Exception {
-        var voice = new VoterVoice();
-        voice.give();
+    void rejectsRequestAddressedToAnotherVoterId() throws Exception {
+        var permit = new VotingPermit();
+        permit.grant();
         var server =
-                VoterRpc.guarded(
+                VoterRpc.withInterceptor(
                         (RaftServer)
                                 Proxy.newProxyInstance(
                                         RaftServer.class.getClassLoader(),
                                         new Class<?>[] {RaftServer.class},
                                         (_, method, _) ->
                                                 method.getName().equals("getId")
-                                                        ? OWN
+                                                        ? LOCAL_ID
                                                         : new CompletableFuture<>()),
-                        voice);
+                        permit);
 
-        assertThat(server.appendEntriesAsync(heartbeatFor(OWN))).isNotNull();
+        assertThat(server.appendEntriesAsync(heartbeatFor(LOCAL_ID))).isNotNull();
         assertThatThrownBy(() -> server.appendEntriesAsync(heartbeatFor(RaftPeerId.valueOf("c.5"))))
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining("c.3");

@@ -1,13 +1,13 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.Peers.event;
-import static dev.belay.persistence.raft.Peers.get;
-import static dev.belay.persistence.raft.Peers.texts;
+import static dev.belay.persistence.raft.TestVoters.event;
+import static dev.belay.persistence.raft.TestVoters.get;
+import static dev.belay.persistence.raft.TestVoters.readEventTexts;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.persistence.raft.VoterRegister.Participation;
+import dev.belay.persistence.raft.VoterTable.Participation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,163 +21,163 @@ import org.junit.jupiter.api.io.TempDir;
 /** A node that starts with an empty data folder under an old name. */
 @Tag("journal")
 class WipedVoterTest {
-    @TempDir Path folder;
+    @TempDir Path directory;
 
     @Test
-    void itDoesNotVoteAndTheOthersGoOn() throws IOException {
-        try (var peers = Peers.start(folder, 3)) {
-            awaitAllTakePart(peers);
-            write(peers.journal("a"), 1);
-            wipe(peers, "b");
+    void wipedVoterDoesNotVoteAndOthersContinue() throws IOException {
+        try (var voters = TestVoters.start(directory, 3)) {
+            awaitAllRegistered(voters);
+            write(voters.journal("a"), 1);
+            wipe(voters, "b");
 
-            peers.start("b");
+            voters.start("b");
 
-            await().atMost(Peers.LONG).until(() -> !peers.forgotten.isEmpty());
-            assertThat(peers.forgotten.getFirst())
-                    .contains("voter b", peers.folder("b").toString())
+            await().atMost(TestVoters.TIMEOUT).until(() -> !voters.dataLossErrors.isEmpty());
+            assertThat(voters.dataLossErrors.getFirst())
+                    .contains("voter b", voters.directory("b").toString())
                     .contains("belay server readmit b");
-            write(peers.journal("a"), 2);
-            assertThat(texts(peers.journal("c"), "vm|a")).containsExactly("e1", "e2");
-            assertThat(peers.folder("b").resolve("raft").resolve(RatisConfig.GROUP.getUuid() + ""))
+            write(voters.journal("a"), 2);
+            assertThat(readEventTexts(voters.journal("c"), "vm|a")).containsExactly("e1", "e2");
+            assertThat(voters.directory("b").resolve("raft").resolve(RatisConfig.GROUP.getUuid() + ""))
                     .doesNotExist();
-            assertThat(peers.fatal).isEmpty();
+            assertThat(voters.fatalErrors).isEmpty();
         }
     }
 
     /** What the guard is there for: c lacks an entry that a and b acknowledged. */
     @Test
-    void withItsVoteNobodyIsElectedWhoLacksWhatItAcknowledged() throws IOException {
-        try (var peers = Peers.start(folder, 3)) {
-            awaitAllTakePart(peers);
-            peers.stop("c");
-            write(peers.journal("a"), 1);
-            peers.stop("a");
-            wipe(peers, "b");
-            peers.start("b");
-            peers.start("c");
+    void wipedVoterCannotElectLeaderThatLacksCommittedEntry() throws IOException {
+        try (var voters = TestVoters.start(directory, 3)) {
+            awaitAllRegistered(voters);
+            voters.stop("c");
+            write(voters.journal("a"), 1);
+            voters.stop("a");
+            wipe(voters, "b");
+            voters.start("b");
+            voters.start("c");
 
-            await().atMost(Peers.LONG).until(() -> !peers.forgotten.isEmpty());
-            assertThat(peers.journal("c").isLeader()).isFalse();
-            peers.start("a");
+            await().atMost(TestVoters.TIMEOUT).until(() -> !voters.dataLossErrors.isEmpty());
+            assertThat(voters.journal("c").isLeader()).isFalse();
+            voters.start("a");
 
-            assertThat(texts(peers.journal("a"), "vm|a")).containsExactly("e1");
-            assertThat(texts(peers.journal("c"), "vm|a")).containsExactly("e1");
+            assertThat(readEventTexts(voters.journal("a"), "vm|a")).containsExactly("e1");
+            assertThat(readEventTexts(voters.journal("c"), "vm|a")).containsExactly("e1");
         }
     }
 
     /** As above, after a power cut: the others' copies are made anew out of their logs. */
     @Test
-    void theOthersDoNotSayItIsNewBeforeTheyReadTheirLogs() throws IOException {
-        try (var peers = Peers.start(folder, 3)) {
-            awaitAllTakePart(peers);
-            peers.stop("c");
-            write(peers.journal("a"), 1);
-            peers.stopAll();
-            wipe(peers, "b");
-            Folders.delete(peers.folder("a").resolve("store"));
-            Folders.delete(peers.folder("c").resolve("store"));
+    void detectsWipedVoterWhilePeersRebuildTheirStores() throws IOException {
+        try (var voters = TestVoters.start(directory, 3)) {
+            awaitAllRegistered(voters);
+            voters.stop("c");
+            write(voters.journal("a"), 1);
+            voters.stopAll();
+            wipe(voters, "b");
+            DirectoryTrees.delete(voters.directory("a").resolve("store"));
+            DirectoryTrees.delete(voters.directory("c").resolve("store"));
 
-            peers.names().reversed().forEach(peers::start);
+            voters.names().reversed().forEach(voters::start);
 
-            await().atMost(Peers.LONG).until(() -> !peers.forgotten.isEmpty());
-            assertThat(texts(peers.journal("a"), "vm|a")).containsExactly("e1");
-            assertThat(peers.folder("b").resolve("raft").resolve(RatisConfig.GROUP.getUuid() + ""))
+            await().atMost(TestVoters.TIMEOUT).until(() -> !voters.dataLossErrors.isEmpty());
+            assertThat(readEventTexts(voters.journal("a"), "vm|a")).containsExactly("e1");
+            assertThat(voters.directory("b").resolve("raft").resolve(RatisConfig.GROUP.getUuid() + ""))
                     .doesNotExist();
-            assertThat(peers.fatal).isEmpty();
+            assertThat(voters.fatalErrors).isEmpty();
         }
     }
 
     @Test
-    void allComeBackAfterAPowerCut() throws IOException {
-        try (var peers = Peers.start(folder, 3)) {
-            awaitAllTakePart(peers);
-            write(peers.journal("a"), 1);
-            peers.stopAll();
-            for (var name : peers.names()) {
-                Folders.delete(peers.folder(name).resolve("store"));
+    void allVotersRecoverAfterPowerCut() throws IOException {
+        try (var voters = TestVoters.start(directory, 3)) {
+            awaitAllRegistered(voters);
+            write(voters.journal("a"), 1);
+            voters.stopAll();
+            for (var name : voters.names()) {
+                DirectoryTrees.delete(voters.directory(name).resolve("store"));
             }
 
-            peers.names().forEach(peers::start);
+            voters.names().forEach(voters::start);
 
-            write(peers.journal("b"), 2);
-            assertThat(texts(peers.journal("c"), "vm|a")).containsExactly("e1", "e2");
-            assertThat(peers.forgotten).isEmpty();
+            write(voters.journal("b"), 2);
+            assertThat(readEventTexts(voters.journal("c"), "vm|a")).containsExactly("e1", "e2");
+            assertThat(voters.dataLossErrors).isEmpty();
         }
     }
 
     @Test
-    void anOperatorLetsItBeginAnewAndItCarriesAMajorityAgain() throws IOException {
-        try (var peers = Peers.start(folder, 3)) {
-            awaitAllTakePart(peers);
+    void readmittedVoterResyncsAndCountsTowardMajority() throws IOException {
+        try (var voters = TestVoters.start(directory, 3)) {
+            awaitAllRegistered(voters);
             for (int i = 1; i <= 30; i++) {
-                write(peers.journal("a"), i);
+                write(voters.journal("a"), i);
             }
-            wipe(peers, "b");
-            get(peers.journal("c").readmit("b"));
-            write(peers.journal("a"), 31);
+            wipe(voters, "b");
+            get(voters.journal("c").readmit("b"));
+            write(voters.journal("a"), 31);
 
-            var back = peers.start("b");
+            var restartedVoter = voters.start("b");
 
-            await().atMost(Peers.LONG).until(() -> back.newestOffset() == 31);
-            await().atMost(Peers.LONG)
-                    .until(() -> !Files.exists(peers.folder("b").resolve("begins-anew")));
-            peers.stop("a");
-            write(back, 32);
-            assertThat(texts(back, "vm|a")).hasSize(32).endsWith("e31", "e32");
+            await().atMost(TestVoters.TIMEOUT).until(() -> restartedVoter.newestOffset() == 31);
+            await().atMost(TestVoters.TIMEOUT)
+                    .until(() -> !Files.exists(voters.directory("b").resolve("begins-anew")));
+            voters.stop("a");
+            write(restartedVoter, 32);
+            assertThat(readEventTexts(restartedVoter, "vm|a")).hasSize(32).endsWith("e31", "e32");
 
             // And it is guarded as before.
-            peers.start("a");
-            wipe(peers, "b");
-            peers.start("b");
-            await().atMost(Peers.LONG).until(() -> !peers.forgotten.isEmpty());
-            assertThat(peers.fatal).isEmpty();
+            voters.start("a");
+            wipe(voters, "b");
+            voters.start("b");
+            await().atMost(TestVoters.TIMEOUT).until(() -> !voters.dataLossErrors.isEmpty());
+            assertThat(voters.fatalErrors).isEmpty();
         }
     }
 
     @Test
-    void oneThatIsInterruptedWhileItBeginsAnewStillHasNoVote() throws IOException {
+    void readmittedVoterCannotVoteWhenRestartedBeforeResync() throws IOException {
         // A write that nobody can store is waited for.
-        try (var peers =
-                Peers.start(
-                        folder,
+        try (var voters =
+                TestVoters.start(
+                        directory,
                         3,
                         settings ->
                                 settings.node().equals("c")
                                         ? settings.withRequestTimeouts(
                                                 settings.attemptTimeout(), Duration.ofSeconds(3))
                                         : settings)) {
-            awaitAllTakePart(peers);
-            write(peers.journal("a"), 1);
-            wipe(peers, "b");
-            get(peers.journal("a").readmit("b"));
-            peers.stop("a");
+            awaitAllRegistered(voters);
+            write(voters.journal("a"), 1);
+            wipe(voters, "b");
+            get(voters.journal("a").readmit("b"));
+            voters.stop("a");
             // c knows that it may, but is no majority of those that count, and b makes none.
-            peers.start("b");
-            assertThatThrownBy(() -> write(peers.journal("c"), 2))
+            voters.start("b");
+            assertThatThrownBy(() -> write(voters.journal("c"), 2))
                     .isInstanceOf(JournalException.OutcomeUnknown.class);
-            peers.stop("b");
-            peers.start("b");
-            assertThat(peers.journal("c").isLeader()).isFalse();
-            assertThat(peers.journal("b").isLeader()).isFalse();
+            voters.stop("b");
+            voters.start("b");
+            assertThat(voters.journal("c").isLeader()).isFalse();
+            assertThat(voters.journal("b").isLeader()).isFalse();
 
-            peers.start("a");
+            voters.start("a");
 
-            await().atMost(Peers.LONG).until(() -> !texts(peers.journal("a"), "vm|a").isEmpty());
-            await().atMost(Peers.LONG).until(() -> peers.journal("b").newestOffset() >= 1);
-            assertThat(peers.forgotten).isEmpty();
+            await().atMost(TestVoters.TIMEOUT).until(() -> !readEventTexts(voters.journal("a"), "vm|a").isEmpty());
+            await().atMost(TestVoters.TIMEOUT).until(() -> voters.journal("b").newestOffset() >= 1);
+            assertThat(voters.dataLossErrors).isEmpty();
         }
     }
 
     @Test
-    void whoLostNothingIsNotReadmitted() {
-        try (var peers = Peers.start(folder, 3)) {
-            awaitAllTakePart(peers);
-            assertThatThrownBy(() -> get(peers.journal("a").readmit("b")))
+    void refusesToReadmitIntactOrUnknownVoter() {
+        try (var voters = TestVoters.start(directory, 3)) {
+            awaitAllRegistered(voters);
+            assertThatThrownBy(() -> get(voters.journal("a").readmit("b")))
                     .isInstanceOf(JournalException.Refused.class)
                     .hasMessageContaining("still has its copy");
-            assertThatThrownBy(() -> get(peers.journal("a").readmit("nobody")))
+            assertThatThrownBy(() -> get(voters.journal("a").readmit("nobody")))
                     .isInstanceOf(JournalException.Refused.class);
-            write(peers.journal("b"), 1);
+            write(voters.journal("b"), 1);
         }
     }
 
@@ -186,38 +186,38 @@ class WipedVoterTest {
      * The first time it stands for election before it asked to be counted, as on a busy machine.
      */
     @Test
-    void oneThatWasReadmittedButHasItsDataTakesPartAgain() throws IOException {
-        try (var peers = Peers.start(folder, 3)) {
-            awaitAllTakePart(peers);
-            write(peers.journal("a"), 1);
-            peers.stop("b");
-            get(peers.journal("a").readmit("b"));
-            assertThat(peers.journal("a").counted()).containsExactlyInAnyOrder("a", "c");
+    void readmittedVoterWithIntactDataRejoins() throws IOException {
+        try (var voters = TestVoters.start(directory, 3)) {
+            awaitAllRegistered(voters);
+            write(voters.journal("a"), 1);
+            voters.stop("b");
+            get(voters.journal("a").readmit("b"));
+            assertThat(voters.journal("a").voterIds()).containsExactlyInAnyOrder("a", "c");
 
-            var uncounted = new Uncounted();
-            try (var peer = VoterPeer.start(peers.settings("b"), uncounted)) {
-                peer.speak();
-                await().atMost(Peers.LONG).untilTrue(uncounted.told);
+            var listener = new RemovalListener();
+            try (var peer = VoterPeer.start(voters.settings("b"), listener)) {
+                peer.enableVoting();
+                await().atMost(TestVoters.TIMEOUT).untilTrue(listener.removed);
             }
-            assertThat(peers.folder("b").resolve("was-not-counted")).exists();
-            var back = peers.start("b");
+            assertThat(voters.directory("b").resolve("was-not-counted")).exists();
+            var restartedVoter = voters.start("b");
 
             // At once: c may not go before b is counted without it.
             await().pollInterval(Duration.ofMillis(1))
-                    .atMost(Peers.LONG)
-                    .until(() -> peers.journal("a").counted().contains("b"));
+                    .atMost(TestVoters.TIMEOUT)
+                    .until(() -> voters.journal("a").voterIds().contains("b"));
             await().pollInterval(Duration.ofMillis(1))
-                    .atMost(Peers.LONG)
-                    .until(() -> standing(peers.journal("a"), "b") == Participation.TAKEN);
-            peers.stop("c");
-            write(back, 2);
-            assertThat(texts(back, "vm|a")).containsExactly("e1", "e2");
-            assertThat(peers.fatal).isEmpty();
+                    .atMost(TestVoters.TIMEOUT)
+                    .until(() -> participation(voters.journal("a"), "b") == Participation.TAKEN);
+            voters.stop("c");
+            write(restartedVoter, 2);
+            assertThat(readEventTexts(restartedVoter, "vm|a")).containsExactly("e1", "e2");
+            assertThat(voters.fatalErrors).isEmpty();
         }
     }
 
-    private static final class Uncounted implements JournalStateMachine.Listener {
-        private final AtomicBoolean told = new AtomicBoolean();
+    private static final class RemovalListener implements JournalStateMachine.Listener {
+        private final AtomicBoolean removed = new AtomicBoolean();
 
         @Override
         public void onAppend() {}
@@ -226,69 +226,69 @@ class WipedVoterTest {
         public void onLeader(RaftPeerId leader) {}
 
         @Override
-        public void onUncounted() {
-            told.set(true);
+        public void onRemovedFromVoters() {
+            removed.set(true);
         }
 
         @Override
-        public void onFatal(String why, Throwable cause) {
-            throw new AssertionError(why, cause);
+        public void onFatal(String reason, Throwable cause) {
+            throw new AssertionError(reason, cause);
         }
     }
 
     @Test
-    void aClusterIsFoundedByTwoOfThreeAndTheThirdComesLater() {
-        try (var peers = Peers.planned(folder, 3, settings -> settings)) {
-            peers.start("a");
-            peers.start("b");
-            write(peers.journal("a"), 1);
+    void thirdVoterJoinsClusterFoundedByOtherTwo() {
+        try (var voters = TestVoters.createUnstarted(directory, 3, settings -> settings)) {
+            voters.start("a");
+            voters.start("b");
+            write(voters.journal("a"), 1);
 
-            var third = peers.start("c");
+            var lateVoter = voters.start("c");
 
-            await().atMost(Peers.LONG).until(() -> third.newestOffset() == 1);
-            assertThat(peers.forgotten).isEmpty();
-            assertThat(peers.fatal).isEmpty();
+            await().atMost(TestVoters.TIMEOUT).until(() -> lateVoter.newestOffset() == 1);
+            assertThat(voters.dataLossErrors).isEmpty();
+            assertThat(voters.fatalErrors).isEmpty();
         }
     }
 
     @Test
-    void aStartThatEndedBeforeThereWasALogIsAFirstStartYet() throws IOException {
-        try (var peers = Peers.planned(folder, 3, settings -> settings)) {
+    void treatsPartlyInitializedDirectoryAsFirstStart() throws IOException {
+        try (var voters = TestVoters.createUnstarted(directory, 3, settings -> settings)) {
             Files.createDirectories(
-                    peers.folder("c")
+                    voters.directory("c")
                             .resolve("raft")
                             .resolve(RatisConfig.GROUP.getUuid().toString())
                             .resolve("current"));
-            peers.names().forEach(peers::start);
-            write(peers.journal("a"), 1);
-            await().atMost(Peers.LONG).until(() -> peers.journal("c").newestOffset() == 1);
-            assertThat(peers.fatal).isEmpty();
+            voters.names().forEach(voters::start);
+            write(voters.journal("a"), 1);
+            await().atMost(TestVoters.TIMEOUT).until(() -> voters.journal("c").newestOffset() == 1);
+            assertThat(voters.fatalErrors).isEmpty();
         }
     }
 
-    private static void write(RaftJournal journal, long number) {
-        assertThat(get(journal.append(event("vm|a", number, "e" + number))))
-                .isEqualTo(new Reply.Done());
+    private static void write(RaftJournal journal, long sequenceNr) {
+        assertThat(get(journal.append(event("vm|a", sequenceNr, "e" + sequenceNr))))
+                .isEqualTo(new JournalReply.Done());
     }
 
-    private static void awaitAllTakePart(Peers peers) {
-        await().atMost(Peers.LONG)
+    private static void awaitAllRegistered(TestVoters voters) {
+        await().atMost(TestVoters.TIMEOUT)
                 .ignoreExceptions()
                 .until(() ->
-                        peers.names().stream()
+                        voters.names().stream()
                                 .allMatch(name ->
-                                        peers.names().stream()
-                                                .allMatch(other ->
-                                                        standing(peers.journal(other), name)
+                                        voters.names().stream()
+                                                .allMatch(observer ->
+                                                        participation(voters.journal(observer), name)
                                                                 == Participation.TAKEN)));
     }
 
-    private static Participation standing(RaftJournal journal, String voter) {
-        return journal.standing(voter).part();
+    private static Participation participation(RaftJournal journal, String voter) {
+        return journal.registration(voter).participation();
     }
 
-    private static void wipe(Peers peers, String name) throws IOException {
-        peers.stop(name);
-        Folders.delete(peers.folder(name));
+    private static void wipe(TestVoters voters, String name) throws IOException {
+        voters.stop(name);
+        DirectoryTrees.delete(voters.directory(name));
     }
 }

@@ -1,6 +1,7 @@
 package dev.belay.decision.drill.plan;
 
-import dev.belay.decision.drill.plan.DrillPlan.Course;
+import dev.belay.model.WireName;
+import dev.belay.decision.drill.plan.DrillPlan.Verdict;
 import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
 import dev.belay.model.ServerName;
 import java.util.List;
@@ -9,7 +10,7 @@ import java.util.Optional;
 /** What is said about drills. */
 public sealed interface DrillPlanInput {
     /** An operator wants them at this time; empty: no longer. */
-    record PlanDrills(Optional<TimeOfDay> monthly) implements DrillPlanInput {}
+    record PlanDrills(@WireName("monthly") Optional<TimeOfDay> schedule) implements DrillPlanInput {}
 
     /**
      * A node wants to cut this server off, as it is its turn.
@@ -23,5 +24,5 @@ public sealed interface DrillPlanInput {
     }
 
     /** The node that watched a drill tells what came of it. */
-    record TellDrill(ServerName server, Course course, String result) implements DrillPlanInput {}
+    @WireName("TellDrill") record RecordDrillResult(ServerName server, @WireName("course") Verdict verdict, String result) implements DrillPlanInput {}
 }

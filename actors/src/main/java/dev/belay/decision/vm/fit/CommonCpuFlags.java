@@ -1,10 +1,10 @@
 package dev.belay.decision.vm.fit;
 
 import dev.belay.decision.CpuIdentity;
-import dev.belay.decision.Qemu;
+import dev.belay.decision.QemuInfo;
 import dev.belay.model.CpuFlags;
-import dev.belay.model.GuestSystem;
-import dev.belay.model.Level;
+import dev.belay.model.GuestOs;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.VmSpec;
 import java.util.List;
 import java.util.Optional;
@@ -13,45 +13,45 @@ import java.util.stream.Stream;
 /** Chooses CPU flags that keep a VM able to run on all of its eligible servers. */
 public final class CommonCpuFlags {
     /** Their state changes between checkpoints, which has never been tried with Windows. */
-    private static final List<String> NOT_FOR_LOCKSTEP = List.of("hv-synic", "hv-stimer");
+    private static final List<String> FLAGS_EXCLUDED_IN_LOCKSTEP = List.of("hv-synic", "hv-stimer");
 
     private final VmSpec spec;
-    private final List<CpuIdentity> known;
-    private final boolean areAllKnown;
+    private final List<CpuIdentity> reportedCpus;
+    private final boolean haveAllServersReported;
 
     /** Takes what each eligible server has reported, if anything. */
-    public CommonCpuFlags(VmSpec spec, List<Optional<Qemu>> servers) {
+    public CommonCpuFlags(VmSpec spec, List<Optional<QemuInfo>> servers) {
         this.spec = spec;
-        this.known =
+        this.reportedCpus =
                 servers.stream()
                         .flatMap(Optional::stream)
                         .map(qemu -> CpuIdentity.parse(qemu.cpu()))
                         .toList();
-        this.areAllKnown = known.size() == servers.size();
+        this.haveAllServersReported = reportedCpus.size() == servers.size();
     }
 
     /** An unknown server may lack any mitigation, but enlightenments depend only on its kernel. */
-    public List<String> automatic() {
+    public List<String> automaticFlags() {
         var enlightenments =
                 CpuFlags.HYPER_V.stream()
-                        .filter(_ -> spec.system() == GuestSystem.WINDOWS)
+                        .filter(_ -> spec.guestOs() == GuestOs.WINDOWS)
                         .filter(flag ->
-                                spec.level() != Level.SYSTEM || !NOT_FOR_LOCKSTEP.contains(flag))
-                        .filter(this::isEverywhere);
-        return Stream.concat(mitigations().filter(_ -> areAllKnown), enlightenments).toList();
+                                spec.level() != ProtectionLevel.SYSTEM || !FLAGS_EXCLUDED_IN_LOCKSTEP.contains(flag))
+                        .filter(this::isSupportedEverywhere);
+        return Stream.concat(mitigations().filter(_ -> haveAllServersReported), enlightenments).toList();
     }
 
     /** Returns the VM's flags that some server has, so that a backup restores on other hardware. */
-    public List<String> restorable() {
+    public List<String> restorableFlags() {
         return spec.hardware().flags().stream()
                 .filter(flag ->
-                        known.isEmpty()
-                                || known.stream().anyMatch(cpu -> cpu.flags().contains(flag)))
+                        reportedCpus.isEmpty()
+                                || reportedCpus.stream().anyMatch(cpu -> cpu.flags().contains(flag)))
                 .toList();
     }
 
     public Optional<String> warning() {
-        return !areAllKnown
+        return !haveAllServersReported
                         && mitigations().findAny().isPresent()
                         && mitigations().noneMatch(spec.hardware().flags()::contains)
                 ? Optional.of(
@@ -64,14 +64,14 @@ public final class CommonCpuFlags {
         return CpuFlags.ALL.stream()
                 .filter(_ ->
                         spec.hardware().cpu().filter(cpu -> !cpu.matches("host|max")).isPresent())
-                .filter(this::isEverywhere)
+                .filter(this::isSupportedEverywhere)
                 .filter(flag ->
-                        known.stream()
+                        reportedCpus.stream()
                                 .allMatch(
                                         cpu -> CpuFlags.mitigations(cpu.vendor()).contains(flag)));
     }
 
-    private boolean isEverywhere(String flag) {
-        return !known.isEmpty() && known.stream().allMatch(cpu -> cpu.flags().contains(flag));
+    private boolean isSupportedEverywhere(String flag) {
+        return !reportedCpus.isEmpty() && reportedCpus.stream().allMatch(cpu -> cpu.flags().contains(flag));
     }
 }

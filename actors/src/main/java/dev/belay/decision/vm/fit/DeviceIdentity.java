@@ -1,7 +1,7 @@
 package dev.belay.decision.vm.fit;
 
 import dev.belay.model.BootOrder;
-import dev.belay.model.Fault;
+import dev.belay.model.FieldError;
 import dev.belay.model.NicSpec;
 import dev.belay.model.Slots;
 import dev.belay.model.Slots.Device;
@@ -24,50 +24,50 @@ public final class DeviceIdentity {
     private DeviceIdentity() {}
 
     /**
-     * Returns the specification to store, unless it has {@link #faults}.
+     * Returns the specification to store, unless it has {@link #validate}.
      *
-     * @param macs generates this VM's MAC addresses by number
+     * @param macGenerator generates this VM's MAC addresses by number
      */
-    public static VmSpec settle(VmSpec wish, VmSpec now, IntFunction<String> macs) {
-        var matches = NicMatching.of(wish, now);
-        var slots = slotsFrom(now, wish);
-        matches.forEach(
-                (k, old) -> slots.put(Slots.nic(wish, k).key(), Slots.nic(now, old).slotIn(now)));
-        slots.putAll(wish.slots());
-        var placed = place(wish, slots, Map.of());
-        return placed.withNics(withMacs(placed, now, matches, macs))
-                .withBootOrder(bootOrder(wish, now))
-                .withBootOnce(now.bootOnce());
+    public static VmSpec resolve(VmSpec requested, VmSpec current, IntFunction<String> macGenerator) {
+        var nicMatches = NicMatching.of(requested, current);
+        var slots = slotsFrom(current, requested);
+        nicMatches.forEach(
+                (i, oldIndex) -> slots.put(Slots.nic(requested, i).key(), Slots.nic(current, oldIndex).slotIn(current)));
+        slots.putAll(requested.slots());
+        var specWithSlots = assignSlots(requested, slots, Map.of());
+        return specWithSlots.withNics(withMacs(specWithSlots, current, nicMatches, macGenerator))
+                .withBootOrder(bootOrder(requested, current))
+                .withBootOnce(current.bootOnce());
     }
 
     /** Settles a VM that gets the disks of a backup, and with them its boot disk. */
-    public static VmSpec reverted(VmSpec wish, VmSpec now, VmSpec saved) {
-        var placed = place(wish, slotsFrom(now, wish), slotsFrom(saved, wish));
-        var bootDisk = BootOrder.diskName(saved);
-        return BootOrder.diskName(placed).equals(bootDisk)
-                ? placed
-                : placed.withBootOrder(bootDisk.stream().toList());
+    public static VmSpec resolveForRevert(VmSpec requested, VmSpec current, VmSpec backupSpec) {
+        var specWithSlots = assignSlots(requested, slotsFrom(current, requested), slotsFrom(backupSpec, requested));
+        var bootDisk = BootOrder.diskName(backupSpec);
+        return BootOrder.diskName(specWithSlots).equals(bootDisk)
+                ? specWithSlots
+                : specWithSlots.withBootOrder(bootDisk.stream().toList());
     }
 
-    private static Map<String, Integer> slotsFrom(VmSpec source, VmSpec wish) {
+    private static Map<String, Integer> slotsFrom(VmSpec source, VmSpec requested) {
         var slots = new HashMap<String, Integer>();
-        var known = Slots.devices(source);
-        for (var device : Slots.devices(wish)) {
-            known.stream()
+        var sourceDevices = Slots.devices(source);
+        for (var device : Slots.devices(requested)) {
+            sourceDevices.stream()
                     .filter(device::isSameAs)
-                    .forEach(old -> slots.put(device.key(), old.slotIn(source)));
+                    .forEach(sourceDevice -> slots.put(device.key(), sourceDevice.slotIn(source)));
         }
         return slots;
     }
 
-    private static VmSpec place(
-            VmSpec spec, Map<String, Integer> fixed, Map<String, Integer> preferred) {
+    private static VmSpec assignSlots(
+            VmSpec spec, Map<String, Integer> fixedSlots, Map<String, Integer> preferredSlots) {
         var devices = Slots.devices(spec);
-        var slots = new HashMap<>(fixed);
+        var slots = new HashMap<>(fixedSlots);
         assign(
                 devices,
                 slots,
-                device -> IntStream.of(preferred.getOrDefault(device.key(), device.defaultSlot())));
+                device -> IntStream.of(preferredSlots.getOrDefault(device.key(), device.defaultSlot())));
         // Searching downward returns a reattached device to the gap that it left.
         assign(
                 devices,
@@ -88,134 +88,134 @@ public final class DeviceIdentity {
             Map<String, Integer> slots,
             Function<Device, IntStream> candidates) {
         for (var device : devices) {
-            var taken =
+            var usedSlots =
                     devices.stream()
                             .filter(other -> other.bus() == device.bus())
                             .map(other -> slots.getOrDefault(other.key(), -1))
                             .toList();
             candidates
                     .apply(device)
-                    .filter(slot -> !taken.contains(slot))
+                    .filter(slot -> !usedSlots.contains(slot))
                     .findFirst()
                     .ifPresent(slot -> slots.putIfAbsent(device.key(), slot));
         }
     }
 
     private static List<NicSpec> withMacs(
-            VmSpec wish, VmSpec now, Map<Integer, Integer> matches, IntFunction<String> macs) {
-        var used = new HashSet<String>();
-        Stream.concat(wish.nics().stream(), now.nics().stream())
-                .forEach(nic -> used.add(nic.mac()));
+            VmSpec requested, VmSpec current, Map<Integer, Integer> nicMatches, IntFunction<String> macGenerator) {
+        var usedMacs = new HashSet<String>();
+        Stream.concat(requested.nics().stream(), current.nics().stream())
+                .forEach(nic -> usedMacs.add(nic.mac()));
         var nics = new ArrayList<NicSpec>();
-        for (int k = 0; k < wish.nics().size(); k++) {
-            var nic = wish.nics().get(k);
-            var old = matches.get(k);
+        for (int i = 0; i < requested.nics().size(); i++) {
+            var nic = requested.nics().get(i);
+            var oldIndex = nicMatches.get(i);
             if (!nic.mac().isEmpty()) {
                 nics.add(nic);
-            } else if (old != null) {
-                nics.add(nic.withMac(now.nics().get(old).mac()));
+            } else if (oldIndex != null) {
+                nics.add(nic.withMac(current.nics().get(oldIndex).mac()));
             } else {
-                int number = Slots.nic(wish, k).slotIn(wish);
-                while (!used.add(macs.apply(number))) {
+                int number = Slots.nic(requested, i).slotIn(requested);
+                while (!usedMacs.add(macGenerator.apply(number))) {
                     number += Slots.Bus.NIC.size();
                 }
-                nics.add(nic.withMac(macs.apply(number)));
+                nics.add(nic.withMac(macGenerator.apply(number)));
             }
         }
         return nics;
     }
 
-    private static List<String> bootOrder(VmSpec wish, VmSpec now) {
-        var requested = wish.bootOrder().isEmpty() ? now.bootOrder() : wish.bootOrder();
-        var order = new ArrayList<>(requested);
-        order.removeIf(name -> BootOrder.isCdrom(now, name) && !BootOrder.isAttached(wish, name));
-        var first = Slots.disks(wish).map(Device::id).findFirst();
-        if (first.isEmpty() || wish.boot().isPresent()) {
+    private static List<String> bootOrder(VmSpec requested, VmSpec current) {
+        var requestedOrder = requested.bootOrder().isEmpty() ? current.bootOrder() : requested.bootOrder();
+        var order = new ArrayList<>(requestedOrder);
+        order.removeIf(name -> BootOrder.isCdrom(current, name) && !BootOrder.isAttached(requested, name));
+        var firstDisk = Slots.disks(requested).map(Device::id).findFirst();
+        if (firstDisk.isEmpty() || requested.boot().isPresent()) {
             return order;
         }
-        var before = BootOrder.diskName(now).filter(_ -> now.boot().isEmpty()).orElse(first.get());
-        boolean isFirstNew = !BootOrder.isAttached(now, first.get());
-        boolean isReplaced = isFirstNew && !BootOrder.isAttached(wish, before);
+        var previousBootDisk = BootOrder.diskName(current).filter(_ -> current.boot().isEmpty()).orElse(firstDisk.get());
+        boolean isFirstDiskNew = !BootOrder.isAttached(current, firstDisk.get());
+        boolean isBootDiskReplaced = isFirstDiskNew && !BootOrder.isAttached(requested, previousBootDisk);
         // Without a stored order, moving a disk to the top is how a VM file selects it.
         boolean isReordered =
-                requested.isEmpty() && !isFirstNew && BootOrder.isAttached(wish, before);
-        var bootDisk = isReplaced || isReordered ? first.get() : before;
-        if (order.isEmpty() && bootDisk.equals(first.get())) {
+                requestedOrder.isEmpty() && !isFirstDiskNew && BootOrder.isAttached(requested, previousBootDisk);
+        var bootDisk = isBootDiskReplaced || isReordered ? firstDisk.get() : previousBootDisk;
+        if (order.isEmpty() && bootDisk.equals(firstDisk.get())) {
             return order;
         }
-        order.replaceAll(name -> name.equals(before) ? bootDisk : name);
-        if (order.stream().allMatch(name -> BootOrder.isCdrom(wish, name))) {
+        order.replaceAll(name -> name.equals(previousBootDisk) ? bootDisk : name);
+        if (order.stream().allMatch(name -> BootOrder.isCdrom(requested, name))) {
             order.add(bootDisk);
         }
         return order.stream().distinct().toList();
     }
 
     /** Returns why a settled specification is invalid. */
-    public static List<Fault> faults(VmSpec spec, VmSpec now) {
-        var faults = new ArrayList<Fault>();
+    public static List<FieldError> validate(VmSpec spec, VmSpec current) {
+        var errors = new ArrayList<FieldError>();
         var owners = new HashMap<List<?>, Device>();
         for (var device : Slots.devices(spec)) {
             int slot = device.slotIn(spec);
             var owner = owners.putIfAbsent(List.of(device.bus(), slot), device);
             if (owner != null) {
-                faults.add(
-                        new Fault(
+                errors.add(
+                        new FieldError(
                                 device.key() + ".slot",
                                 "'%s' and '%s' would share slot %d; choose another slot, or omit it"
                                         .formatted(owner.id(), device.id(), slot)));
             } else if (slot >= device.bus().size() && spec.adopted().isEmpty()) {
-                faults.add(
-                        new Fault(
+                errors.add(
+                        new FieldError(
                                 device.key(),
                                 "no slot is free for '%s'; remove another device from its bus"
                                         .formatted(device.id())));
             }
         }
-        var available =
+        var deviceNames =
                 Stream.concat(Slots.disks(spec), Slots.cdroms(spec)).map(Device::id).toList();
         for (var name : spec.bootOrder()) {
-            if (!available.contains(name) && !BootOrder.names(now).contains(name)) {
-                faults.add(
-                        new Fault(
+            if (!deviceNames.contains(name) && !BootOrder.names(current).contains(name)) {
+                errors.add(
+                        new FieldError(
                                 "bootOrder",
                                 "the VM has no disk or CD drive '%s' (available: %s)"
-                                        .formatted(name, String.join(", ", available))));
+                                        .formatted(name, String.join(", ", deviceNames))));
             }
         }
-        return faults;
+        return errors;
     }
 
     /** Returns the effects of a change that its author may not expect. */
-    public static List<String> warnings(VmSpec wish, VmSpec settled, VmSpec now) {
+    public static List<String> warnings(VmSpec requested, VmSpec resolved, VmSpec current) {
         var warnings = new ArrayList<String>();
         var remedy =
                 "To boot from another disk: belay vm change %s --boot-order <disk>"
-                        .formatted(now.name());
-        var bootDisk = BootOrder.diskName(settled).filter(_ -> settled.boot().isEmpty());
-        if (bootDisk.isPresent() && !BootOrder.isAttached(settled, bootDisk.get())) {
+                        .formatted(current.name());
+        var bootDisk = BootOrder.diskName(resolved).filter(_ -> resolved.boot().isEmpty());
+        if (bootDisk.isPresent() && !BootOrder.isAttached(resolved, bootDisk.get())) {
             warnings.add(
                     "The boot disk '%s' is detached, so the VM may not boot until you add it again. %s"
                             .formatted(bootDisk.get(), remedy));
         } else if (bootDisk.isPresent()
-                && wish.bootOrder().isEmpty()
-                && !bootDisk.equals(BootOrder.diskName(now))) {
+                && requested.bootOrder().isEmpty()
+                && !bootDisk.equals(BootOrder.diskName(current))) {
             warnings.add("The boot disk is now '%s'. %s".formatted(bootDisk.get(), remedy));
         } else if (bootDisk.isPresent()
-                && wish.bootOrder().isEmpty()
-                && !settled.bootOrder().equals(now.bootOrder())) {
+                && requested.bootOrder().isEmpty()
+                && !resolved.bootOrder().equals(current.bootOrder())) {
             warnings.add("The boot disk is still '%s'. %s".formatted(bootDisk.get(), remedy));
         }
-        var kept = NicMatching.of(wish, now).values();
-        for (int old = 0; old < now.nics().size(); old++) {
-            var nic = now.nics().get(old);
-            if (!kept.contains(old)
-                    && wish.nics().stream()
+        var keptNicIndexes = NicMatching.of(requested, current).values();
+        for (int oldIndex = 0; oldIndex < current.nics().size(); oldIndex++) {
+            var nic = current.nics().get(oldIndex);
+            if (!keptNicIndexes.contains(oldIndex)
+                    && requested.nics().stream()
                             .anyMatch(other ->
                                     other.mac().isEmpty() && other.bridge().equals(nic.bridge()))) {
                 warnings.add(
                         "NIC %1$s was removed from %2$s. If you meant another NIC on that bridge, set mac: %1$s and slot: %3$d on the one to keep."
                                 .formatted(
-                                        nic.mac(), nic.bridge(), Slots.nic(now, old).slotIn(now)));
+                                        nic.mac(), nic.bridge(), Slots.nic(current, oldIndex).slotIn(current)));
             }
         }
         return warnings;

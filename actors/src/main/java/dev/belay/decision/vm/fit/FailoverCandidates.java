@@ -1,6 +1,6 @@
 package dev.belay.decision.vm.fit;
 
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
@@ -20,75 +20,75 @@ import java.util.stream.Stream;
 /** VMs that a server may have to start when what runs them now fails. */
 public final class FailoverCandidates {
     /**
-     * @param taken disks of it that another VM has, in sentences
+     * @param diskConflicts disks of it that another VM has, in sentences
      */
-    public record Candidate(VmSpec vm, List<String> taken) {
+    public record Candidate(VmSpec vm, List<String> diskConflicts) {
         public Candidate {
-            taken = List.copyOf(taken);
+            diskConflicts = List.copyOf(diskConflicts);
         }
     }
 
     private FailoverCandidates() {}
 
     public static List<Candidate> of(ServerName server, Collection<Present> vms) {
-        var holders = holders(server, vms);
+        var writersByPath = writersByPath(server, vms);
         return vms.stream()
-                .filter(vm -> vm.vm().spec().placement().allows(server))
-                .filter(vm -> vm.vm().spec().adopted().isPresent() || mayTakeOver(server, vm))
-                .map(vm -> new Candidate(needed(vm.vm()), taken(vm.vm().spec(), holders)))
+                .filter(state -> state.vm().spec().placement().allows(server))
+                .filter(state -> state.vm().spec().adopted().isPresent() || mayTakeOver(server, state))
+                .map(state -> new Candidate(specToCheck(state.vm()), diskConflicts(state.vm().spec(), writersByPath)))
                 .toList();
     }
 
-    private static boolean mayTakeOver(ServerName server, Present vm) {
-        return vm.vm().isWanted()
-                && Candidates.hasNewest(vm.vm(), server)
-                && !isOn(server, Rights.right(vm))
-                && !(vm instanceof VmState.Lockstep && isOn(server, Rights.secondary(vm)));
+    private static boolean mayTakeOver(ServerName server, Present state) {
+        return state.vm().shouldRun()
+                && ServerEligibility.hasUpToDateDisks(state.vm(), server)
+                && !isOn(server, RunRights.current(state))
+                && !(state instanceof VmState.Lockstep && isOn(server, RunRights.secondary(state)));
     }
 
     /**
-     * Servers without a copy check an adopted VM too (see {@link StartProofs}), and need no image
+     * Servers without a copy check an adopted VM too (see {@link StartReadiness}), and need no image
      * for that.
      */
-    private static VmSpec needed(Vm vm) {
+    private static VmSpec specToCheck(Vm vm) {
         return vm.spec().adopted().isPresent()
-                ? vm.past().withoutSpentImages(vm.spec())
+                ? vm.diskHistory().withoutUnneededImages(vm.spec())
                 : vm.spec();
     }
 
-    private static boolean isOn(ServerName server, Optional<RunRight> right) {
-        return right.filter(known -> known.server().equals(server)).isPresent();
+    private static boolean isOn(ServerName server, Optional<RunRight> runRight) {
+        return runRight.filter(replica -> replica.server().equals(server)).isPresent();
     }
 
     /** Which VM that runs, or may, has each file open for writing that this server would need. */
-    private static Map<String, VmName> holders(ServerName server, Collection<Present> vms) {
-        var holders = new HashMap<String, VmName>();
-        for (var vm : vms) {
-            var right = Rights.right(vm);
-            if (right.isPresent()) {
-                written(vm.vm().spec())
-                        .filter(disk -> disk.kind() == DiskKind.SHARED || isOn(server, right))
+    private static Map<String, VmName> writersByPath(ServerName server, Collection<Present> vms) {
+        var writersByPath = new HashMap<String, VmName>();
+        for (var state : vms) {
+            var runRight = RunRights.current(state);
+            if (runRight.isPresent()) {
+                writableFileDisks(state.vm().spec())
+                        .filter(disk -> disk.kind() == DiskKind.SHARED || isOn(server, runRight))
                         .flatMap(disk -> disk.path().stream())
-                        .forEach(path -> holders.putIfAbsent(path, vm.vm().spec().name()));
+                        .forEach(path -> writersByPath.putIfAbsent(path, state.vm().spec().name()));
             }
         }
-        return holders;
+        return writersByPath;
     }
 
-    private static Stream<DiskSpec> written(VmSpec spec) {
+    private static Stream<DiskSpec> writableFileDisks(VmSpec spec) {
         return spec.disks().stream().filter(disk -> !disk.kind().isMade() && !disk.readOnly());
     }
 
-    private static List<String> taken(VmSpec spec, Map<String, VmName> holders) {
-        return written(spec)
+    private static List<String> diskConflicts(VmSpec spec, Map<String, VmName> writersByPath) {
+        return writableFileDisks(spec)
                 .flatMap(disk ->
                         disk.path().stream()
                                 .filter(path ->
-                                        !holders.getOrDefault(path, spec.name())
+                                        !writersByPath.getOrDefault(path, spec.name())
                                                 .equals(spec.name()))
                                 .map(path ->
                                         "VM '%s' is already using the file for disk '%s' (%s)."
-                                                .formatted(holders.get(path), disk.name(), path)))
+                                                .formatted(writersByPath.get(path), disk.name(), path)))
                 .toList();
     }
 }

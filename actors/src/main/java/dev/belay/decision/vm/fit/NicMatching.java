@@ -13,58 +13,58 @@ import java.util.function.Predicate;
 /** Finds which NIC of an existing VM each requested NIC stands for, because NICs have no names. */
 final class NicMatching {
     /** From the closest resemblance to the loosest. */
-    private static final List<Function<NicSpec, Object>> TRAITS =
+    private static final List<Function<NicSpec, Object>> MATCH_KEYS =
             List.of(
                     nic -> nic.withMac(""),
                     nic -> List.of(nic.bridge(), nic.vlan(), nic.address()),
                     nic -> List.of(nic.bridge(), nic.vlan()),
                     NicSpec::bridge);
 
-    private final List<NicSpec> wanted;
+    private final List<NicSpec> requested;
     private final List<NicSpec> existing;
     private final Map<Integer, Integer> matches = new HashMap<>();
 
-    private NicMatching(List<NicSpec> wanted, List<NicSpec> existing) {
-        this.wanted = wanted;
+    private NicMatching(List<NicSpec> requested, List<NicSpec> existing) {
+        this.requested = requested;
         this.existing = existing;
     }
 
-    /** Maps indexes in {@code wish} to indexes in {@code now}. A new NIC has no entry. */
-    static Map<Integer, Integer> of(VmSpec wish, VmSpec now) {
-        var wanted = wish.nics();
-        var existing = now.nics();
-        var matching = new NicMatching(wanted, existing);
-        matching.match((k, old) -> wanted.get(k).mac().equals(existing.get(old).mac()));
-        matching.match((k, old) ->
-                wish.slots().getOrDefault(Slots.nic(wish, k).key(), -1)
-                        == Slots.nic(now, old).slotIn(now));
+    /** Maps indexes in {@code requestedSpec} to indexes in {@code currentSpec}. A new NIC has no entry. */
+    static Map<Integer, Integer> of(VmSpec requestedSpec, VmSpec currentSpec) {
+        var requested = requestedSpec.nics();
+        var existing = currentSpec.nics();
+        var matching = new NicMatching(requested, existing);
+        matching.match((newIndex, oldIndex) -> requested.get(newIndex).mac().equals(existing.get(oldIndex).mac()));
+        matching.match((newIndex, oldIndex) ->
+                requestedSpec.slots().getOrDefault(Slots.nic(requestedSpec, newIndex).key(), -1)
+                        == Slots.nic(currentSpec, oldIndex).slotIn(currentSpec));
         // A NIC with a new MAC address is more likely to be new itself, so it goes last.
-        matching.matchByTraits(nic -> nic.mac().isEmpty());
-        matching.matchByTraits(_ -> true);
+        matching.matchByKeys(nic -> nic.mac().isEmpty());
+        matching.matchByKeys(_ -> true);
         matching.match(Integer::equals);
         return matching.matches;
     }
 
-    private void matchByTraits(Predicate<NicSpec> included) {
-        for (var trait : TRAITS) {
-            BiPredicate<Integer, Integer> alike =
-                    (k, old) ->
-                            included.test(wanted.get(k))
-                                    && trait.apply(wanted.get(k))
-                                            .equals(trait.apply(existing.get(old)));
+    private void matchByKeys(Predicate<NicSpec> filter) {
+        for (var key : MATCH_KEYS) {
+            BiPredicate<Integer, Integer> hasSameKey =
+                    (newIndex, oldIndex) ->
+                            filter.test(requested.get(newIndex))
+                                    && key.apply(requested.get(newIndex))
+                                            .equals(key.apply(existing.get(oldIndex)));
             // Positions mean nothing once an entry was added or removed.
-            if (wanted.size() == existing.size()) {
-                match(alike.and(Integer::equals));
+            if (requested.size() == existing.size()) {
+                match(hasSameKey.and(Integer::equals));
             }
-            match(alike);
+            match(hasSameKey);
         }
     }
 
     private void match(BiPredicate<Integer, Integer> rule) {
-        for (int k = 0; k < wanted.size(); k++) {
-            for (int old = 0; old < existing.size(); old++) {
-                if (!matches.containsValue(old) && rule.test(k, old)) {
-                    matches.putIfAbsent(k, old);
+        for (int newIndex = 0; newIndex < requested.size(); newIndex++) {
+            for (int oldIndex = 0; oldIndex < existing.size(); oldIndex++) {
+                if (!matches.containsValue(oldIndex) && rule.test(newIndex, oldIndex)) {
+                    matches.putIfAbsent(newIndex, oldIndex);
                 }
             }
         }

@@ -5,7 +5,7 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
-import dev.belay.model.Fault;
+import dev.belay.model.FieldError;
 import dev.belay.model.NicSpec;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -25,65 +25,65 @@ public final class ResourceConflicts {
     /**
      * @param servers where its local disks can be; empty: anywhere
      */
-    public record Other(VmSpec spec, Set<ServerName> servers) {
+    public record VmResources(VmSpec spec, Set<ServerName> servers) {
         /** Of a VM that is stopped, another one may use the disks: to mend them, say. */
-        public static Other of(Present vm) {
-            var all = of(vm.vm());
+        public static VmResources of(Present vm) {
+            var resources = of(vm.vm());
             return vm instanceof Stopped
-                    ? new Other(all.spec().withDisks(List.of()), all.servers())
-                    : all;
+                    ? new VmResources(resources.spec().withDisks(List.of()), resources.servers())
+                    : resources;
         }
 
-        private static Other of(Vm vm) {
-            return vm.legs().isEmpty() ? of(vm.spec()) : new Other(vm.spec(), vm.legs());
+        private static VmResources of(Vm vm) {
+            return vm.upToDateServers().isEmpty() ? of(vm.spec()) : new VmResources(vm.spec(), vm.upToDateServers());
         }
 
-        public static Other of(VmSpec spec) {
-            return new Other(spec, Set.copyOf(spec.placement().only()));
+        public static VmResources of(VmSpec spec) {
+            return new VmResources(spec, Set.copyOf(spec.placement().only()));
         }
     }
 
     /**
-     * @param shown names a VM, unless the user may not see it
+     * @param displayName names a VM, unless the user may not see it
      */
-    public static List<Fault> faults(
-            VmSpec spec, Collection<Other> others, Function<VmName, String> shown) {
+    public static List<FieldError> validate(
+            VmSpec spec, Collection<VmResources> others, Function<VmName, String> displayName) {
         var servers = Set.copyOf(spec.placement().only());
-        var faults = new ArrayList<Fault>();
+        var errors = new ArrayList<FieldError>();
         for (var other : others) {
             if (other.spec().name().equals(spec.name())) {
                 continue;
             }
-            for (int k = 0; k < spec.disks().size(); k++) {
-                for (var disk : other.spec().disks()) {
-                    whyNot(servers, spec.disks().get(k), other, disk)
-                            .map(new At("disks[%d].path".formatted(k))::fault)
-                            .ifPresent(faults::add);
+            for (int i = 0; i < spec.disks().size(); i++) {
+                for (var otherDisk : other.spec().disks()) {
+                    diskConflict(servers, spec.disks().get(i), other, otherDisk)
+                            .map(new FieldPath("disks[%d].path".formatted(i))::error)
+                            .ifPresent(errors::add);
                 }
             }
-            for (int k = 0; k < spec.nics().size(); k++) {
-                var own = spec.nics().get(k);
-                if (other.spec().nics().stream().anyMatch(nic -> isSame(own, nic))) {
-                    faults.add(
-                            new Fault(
-                                    "nics[%d].mac".formatted(k),
+            for (int i = 0; i < spec.nics().size(); i++) {
+                var ownNic = spec.nics().get(i);
+                if (other.spec().nics().stream().anyMatch(nic -> hasSameMacAndBridge(ownNic, nic))) {
+                    errors.add(
+                            new FieldError(
+                                    "nics[%d].mac".formatted(i),
                                     "%s already uses %s on %s, and a duplicate would disrupt both VMs' traffic. Choose another MAC address, or omit it to generate one"
                                             .formatted(
-                                                    shown.apply(other.spec().name()),
-                                                    own.mac(),
-                                                    own.bridge())));
+                                                    displayName.apply(other.spec().name()),
+                                                    ownNic.mac(),
+                                                    ownNic.bridge())));
                 }
             }
         }
-        return faults;
+        return errors;
     }
 
     /** A VM that runs, or is to run, and uses a disk of this one. */
-    public static Optional<VmName> borrower(Vm vm, Collection<Present> vms) {
-        var own = Other.of(vm);
+    public static Optional<VmName> findVmUsingDisksOf(Vm vm, Collection<Present> vms) {
+        var resources = VmResources.of(vm);
         return vms.stream()
-                .map(Other::of)
-                .filter(other -> usesDiskOf(own, other))
+                .map(VmResources::of)
+                .filter(other -> usesDiskOf(resources, other))
                 .map(other -> other.spec().name())
                 .findFirst();
     }
@@ -92,69 +92,69 @@ public final class ResourceConflicts {
     public static List<String> warnings(VmSpec spec, Collection<Present> vms) {
         return vms.stream()
                 .filter(Stopped.class::isInstance)
-                .map(vm -> Other.of(vm.vm()))
-                .filter(other -> usesDiskOf(Other.of(spec), other))
+                .map(vm -> VmResources.of(vm.vm()))
+                .filter(other -> usesDiskOf(VmResources.of(spec), other))
                 .map(other ->
                         "This VM uses a disk of the stopped VM '%s', which cannot start while the disk is in use"
                                 .formatted(other.spec().name()))
                 .toList();
     }
 
-    private static boolean usesDiskOf(Other one, Other other) {
-        return !other.spec().name().equals(one.spec().name())
-                && one.spec().disks().stream()
-                        .anyMatch(own ->
+    private static boolean usesDiskOf(VmResources resources, VmResources other) {
+        return !other.spec().name().equals(resources.spec().name())
+                && resources.spec().disks().stream()
+                        .anyMatch(ownDisk ->
                                 other.spec().disks().stream()
-                                        .anyMatch(disk ->
-                                                whyNot(one.servers(), own, other, disk)
+                                        .anyMatch(otherDisk ->
+                                                diskConflict(resources.servers(), ownDisk, other, otherDisk)
                                                         .isPresent()));
     }
 
-    private record At(String field) {
-        Fault fault(String why) {
-            return new Fault(field, why);
+    private record FieldPath(String field) {
+        FieldError error(String reason) {
+            return new FieldError(field, reason);
         }
     }
 
     /** Whether both cards have one address in one network: another bridge is another network. */
-    private static boolean isSame(NicSpec own, NicSpec other) {
-        return own.bridge().equals(other.bridge()) && own.mac().equalsIgnoreCase(other.mac());
+    private static boolean hasSameMacAndBridge(NicSpec nic, NicSpec other) {
+        return nic.bridge().equals(other.bridge()) && nic.mac().equalsIgnoreCase(other.mac());
     }
 
-    private static Optional<String> whyNot(
-            Set<ServerName> servers, DiskSpec own, Other other, DiskSpec disk) {
-        if (!isSameFile(own, disk)
-                || !(own.writesToPath() || disk.writesToPath())
-                || !canMeet(servers, own, other, disk)) {
+    private static Optional<String> diskConflict(
+            Set<ServerName> servers, DiskSpec ownDisk, VmResources other, DiskSpec otherDisk) {
+        if (!isSameFile(ownDisk, otherDisk)
+                || !(ownDisk.writesToPath() || otherDisk.writesToPath())
+                || !canAccessSameFile(servers, ownDisk, other, otherDisk)) {
             return Optional.empty();
         }
         var name = other.spec().name();
-        if (own.writesToPath() && disk.writesToPath()) {
+        if (ownDisk.writesToPath() && otherDisk.writesToPath()) {
             return Optional.of(
                     "VM '%s' already uses this disk, and two writers would corrupt it. Use another file"
                             .formatted(name));
         }
         // A mirrored disk is a copy of its image once it is made.
-        if (own.kind() == DiskKind.MIRRORED || disk.kind() == DiskKind.MIRRORED) {
+        if (ownDisk.kind() == DiskKind.MIRRORED || otherDisk.kind() == DiskKind.MIRRORED) {
             return Optional.empty();
         }
         return Optional.of(
-                own.writesToPath()
+                ownDisk.writesToPath()
                         ? "VM '%s' reads this file and would see corrupt data if this VM wrote to it. Use another file or a copy"
                                 .formatted(name)
                         : "VM '%s' writes to this file, so this VM would see corrupt data. Use another file or a copy"
                                 .formatted(name));
     }
 
-    private static boolean isSameFile(DiskSpec one, DiskSpec other) {
-        return one.path().isPresent()
-                && one.path()
-                        .map(ResourceConflicts::file)
-                        .equals(other.path().map(ResourceConflicts::file));
+    private static boolean isSameFile(DiskSpec disk, DiskSpec other) {
+        return disk.path().isPresent()
+                && disk.path()
+                        .map(ResourceConflicts::normalizePath)
+                        .equals(other.path().map(ResourceConflicts::normalizePath));
     }
 
     /** The segments of a path, with {@code .} and {@code ..} resolved. */
-    private static List<String> file(String path) {
+    private static List<String> normalizePath(String path) {
         var segments = new ArrayList<String>();
         for (var segment : path.split("/", -1)) {
             if (segment.equals("..")) {
@@ -172,10 +172,10 @@ public final class ResourceConflicts {
      * Whether both VMs can reach the same file: on another server the same path is another file,
      * unless the servers share it.
      */
-    private static boolean canMeet(
-            Set<ServerName> servers, DiskSpec own, Other other, DiskSpec disk) {
-        return own.kind() == DiskKind.SHARED
-                || disk.kind() == DiskKind.SHARED
+    private static boolean canAccessSameFile(
+            Set<ServerName> servers, DiskSpec ownDisk, VmResources other, DiskSpec otherDisk) {
+        return ownDisk.kind() == DiskKind.SHARED
+                || otherDisk.kind() == DiskKind.SHARED
                 || servers.isEmpty()
                 || other.servers().isEmpty()
                 || !Collections.disjoint(servers, other.servers());

@@ -1,7 +1,7 @@
 package dev.belay.decision.vm.fit;
 
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
@@ -20,7 +20,7 @@ import java.util.stream.Stream;
 /** Lets a VM boot after those that its specification lists under {@code after}. */
 public final class StartOrder {
     /** How long a VM waits for others. One that cannot start must not keep the rest down. */
-    public static final Duration PATIENCE = Duration.ofMinutes(2);
+    public static final Duration DEPENDENCY_TIMEOUT = Duration.ofMinutes(2);
 
     /** A VM counts as up when it has run this long. */
     public static final Duration BOOT_TIME = Duration.ofSeconds(30);
@@ -30,20 +30,20 @@ public final class StartOrder {
     /**
      * Returns the VMs that should run and are not up yet. Stopped and unknown ones do not count.
      */
-    public static List<VmName> awaited(VmSpec spec, ClusterView view) {
+    public static List<VmName> pendingDependencies(VmSpec spec, ClusterView view) {
         return spec.after().stream()
                 .filter(name ->
-                        Optional.ofNullable(view.related().get(name))
+                        Optional.ofNullable(view.relatedVms().get(name))
                                 .filter(other -> !isUp(other, view))
                                 .isPresent())
                 .toList();
     }
 
-    private static boolean isUp(ClusterView.Related vm, ClusterView view) {
+    private static boolean isUp(ClusterView.RelatedVm vm, ClusterView view) {
         return vm.isUp()
                 && vm.server()
                         .flatMap(view::server)
-                        .filter(ClusterView.ServerView::answers)
+                        .filter(ClusterView.ServerView::acceptsWork)
                         .isPresent();
     }
 
@@ -52,50 +52,50 @@ public final class StartOrder {
      *
      * @param isBooting whether a VM started less than {@link #BOOT_TIME} ago
      */
-    public static ClusterView withRelated(
+    public static ClusterView withRelatedVms(
             ClusterView view,
             Collection<VmState.Present> vms,
             Predicate<VmName> isBooting,
-            Set<VmName> named) {
-        var found = new HashMap<VmName, ClusterView.Related>();
+            Set<VmName> dependencyNames) {
+        var relatedVms = new HashMap<VmName, ClusterView.RelatedVm>();
         for (var state : vms) {
             var spec = state.vm().spec();
-            if (state.vm().isWanted()
-                    && (spec.placement().apart().isPresent() || named.contains(spec.name()))) {
+            if (state.vm().shouldRun()
+                    && (spec.placement().apart().isPresent() || dependencyNames.contains(spec.name()))) {
                 var server =
                         state instanceof VmState.Placing placing
                                 ? Optional.of(placing.candidate())
-                                : Rights.right(state).map(RunRight::server);
-                boolean runs =
-                        !Rights.isNotKnownToRun(state)
-                                && Rights.right(state)
-                                        .filter(right -> Candidates.lives(view, right))
+                                : RunRights.current(state).map(RunRight::server);
+                boolean isRunning =
+                        !RunRights.isDownOrFailingOver(state)
+                                && RunRights.current(state)
+                                        .filter(runRight -> ServerEligibility.isIncarnationLive(view, runRight))
                                         .isPresent()
                                 && !(state instanceof VmState.Starting
                                         || state instanceof VmState.Stopping);
-                found.put(
+                relatedVms.put(
                         spec.name(),
-                        new ClusterView.Related(
+                        new ClusterView.RelatedVm(
                                 spec.placement().apart(),
                                 server,
-                                runs && !isBooting.test(spec.name())));
+                                isRunning && !isBooting.test(spec.name())));
             }
         }
-        return view.withRelated(found);
+        return view.withRelatedVms(relatedVms);
     }
 
     /** Returns a cycle that this specification would close, beginning and ending with its VM. */
-    public static Optional<List<VmName>> cycle(VmSpec spec, Stream<VmSpec> others) {
-        var after = new HashMap<VmName, List<VmName>>();
-        others.forEach(other -> after.put(other.name(), other.after()));
-        after.put(spec.name(), spec.after());
+    public static Optional<List<VmName>> findCycle(VmSpec spec, Stream<VmSpec> others) {
+        var dependencies = new HashMap<VmName, List<VmName>>();
+        others.forEach(other -> dependencies.put(other.name(), other.after()));
+        dependencies.put(spec.name(), spec.after());
         var reachedFrom = new HashMap<VmName, VmName>();
-        var open = new ArrayDeque<>(List.of(spec.name()));
-        while (!open.isEmpty() && !reachedFrom.containsKey(spec.name())) {
-            var vm = open.remove();
-            for (var next : after.getOrDefault(vm, List.of())) {
+        var queue = new ArrayDeque<>(List.of(spec.name()));
+        while (!queue.isEmpty() && !reachedFrom.containsKey(spec.name())) {
+            var vm = queue.remove();
+            for (var next : dependencies.getOrDefault(vm, List.of())) {
                 if (reachedFrom.putIfAbsent(next, vm) == null) {
-                    open.add(next);
+                    queue.add(next);
                 }
             }
         }

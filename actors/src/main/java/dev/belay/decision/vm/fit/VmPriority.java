@@ -1,17 +1,17 @@
 package dev.belay.decision.vm.fit;
 
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.cluster.ClusterView.Claim;
+import dev.belay.decision.cluster.ClusterView.MemoryClaim;
 import dev.belay.decision.cluster.ClusterView.ServerView;
-import dev.belay.decision.cluster.Disarming;
-import dev.belay.decision.vm.state.Refusal;
+import dev.belay.decision.cluster.DisarmPeriod;
+import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.Placing;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.model.Desired;
+import dev.belay.model.DesiredState;
 import dev.belay.model.Placement;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -32,49 +32,49 @@ public final class VmPriority {
      * This is longer than a lease is waited out, so that a VM whose server is being fenced still
      * gets its room.
      */
-    public static final Duration PATIENCE = Duration.ofSeconds(10);
+    public static final Duration YIELD_TIMEOUT = Duration.ofSeconds(10);
 
     private VmPriority() {}
 
     /** What the VM claims of the room that is left, if it waits for some or soon will. */
-    public static Optional<Claim> claim(VmState state, Optional<Disarming> disarming) {
-        return claim(state)
+    public static Optional<MemoryClaim> memoryClaim(VmState state, Optional<DisarmPeriod> disarmPeriod) {
+        return memoryClaim(state)
                 .map(claim ->
                         state instanceof Present present
                                 ? present.vm()
                                         .failover()
-                                        .filter(_ -> disarming.isPresent())
-                                        .map(failover -> onlyOn(failover.from(), claim))
+                                        .filter(_ -> disarmPeriod.isPresent())
+                                        .map(failover -> restrictTo(failover.from(), claim))
                                         .orElse(claim)
                                 : claim);
     }
 
     /** A VM that may not move now claims room only on the server that it was on. */
-    private static Claim onlyOn(ServerName from, Claim claim) {
-        var wish = claim.wish();
-        return new Claim(
+    private static MemoryClaim restrictTo(ServerName server, MemoryClaim claim) {
+        var placement = claim.placement();
+        return new MemoryClaim(
                 claim.vm(),
                 claim.priority(),
                 claim.memoryMiB(),
-                new Placement(List.of(from), wish.prefer(), wish.avoid()),
-                claim.no(),
-                claim.isOrdered());
+                new Placement(List.of(server), placement.prefer(), placement.avoid()),
+                claim.excludedServers(),
+                claim.awaitsStartOrder());
     }
 
-    private static Optional<Claim> claim(VmState state) {
+    private static Optional<MemoryClaim> memoryClaim(VmState state) {
         return switch (state) {
-            case Waiting s -> claim(s, refused(s.refusals()));
+            case Waiting s -> memoryClaim(s, refusingServers(s.refusals()));
             // It may be refused and go elsewhere, so it claims room on every server that fits.
-            case Placing s -> claim(s, refused(s.refusals()));
-            case FailingOver s -> claim(s, List.of(s.lost().server()));
+            case Placing s -> memoryClaim(s, refusingServers(s.refusals()));
+            case FailingOver s -> memoryClaim(s, List.of(s.lostReplica().server()));
             // One that was asked to leave its server was promised room elsewhere.
-            case VmState.Stopping s when s.elsewhere() -> claim(s, List.of(s.right().server()));
+            case VmState.Stopping s when s.restartElsewhere() -> memoryClaim(s, List.of(s.runRight().server()));
             case VmState.Absent _,
                     VmState.Stopped _,
                     VmState.Starting _,
                     VmState.Running _,
                     VmState.Pairing _,
-                    VmState.Copying _,
+                    VmState.Syncing _,
                     VmState.Lockstep _,
                     VmState.GoingSolo _,
                     VmState.Stopping _,
@@ -83,83 +83,83 @@ public final class VmPriority {
         };
     }
 
-    private static Optional<Claim> claim(Present state, List<ServerName> no) {
+    private static Optional<MemoryClaim> memoryClaim(Present state, List<ServerName> excludedServers) {
         var vm = state.vm();
         var spec = vm.spec();
-        boolean isOrdered =
+        boolean awaitsStartOrder =
                 !spec.after().isEmpty()
                         && state instanceof Waiting waiting
                         && waiting.refusals().isEmpty();
-        return vm.deleting() || vm.desired() == Desired.STOPPED
+        return vm.deleting() || vm.desired() == DesiredState.STOPPED
                 ? Optional.empty()
                 : Optional.of(
-                        new Claim(
+                        new MemoryClaim(
                                 spec.name(),
                                 spec.priority(),
                                 spec.memoryMiB(),
-                                wish(vm),
-                                no,
-                                isOrdered));
+                                effectivePlacement(vm),
+                                excludedServers,
+                                awaitsStartOrder));
     }
 
     /**
      * A VM claims room only where the newest bytes of its disks are, as it can start nowhere else.
      */
-    private static Placement wish(Vm vm) {
-        var wish = vm.spec().placement();
-        return vm.legs().isEmpty()
-                ? wish
-                : new Placement(List.copyOf(vm.legs()), wish.prefer(), wish.avoid());
+    private static Placement effectivePlacement(Vm vm) {
+        var placement = vm.spec().placement();
+        return vm.upToDateServers().isEmpty()
+                ? placement
+                : new Placement(List.copyOf(vm.upToDateServers()), placement.prefer(), placement.avoid());
     }
 
-    private static List<ServerName> refused(List<Refusal> refusals) {
-        return refusals.stream().filter(Refusal::asked).map(Refusal::server).toList();
+    private static List<ServerName> refusingServers(List<PlacementRefusal> refusals) {
+        return refusals.stream().filter(PlacementRefusal::reportedByServer).map(PlacementRefusal::server).toList();
     }
 
     /** Why {@code neededMiB} of the server's room are not for this VM now. */
-    public static Optional<Refusal> leftTo(
+    public static Optional<PlacementRefusal> priorityRefusal(
             VmSpec spec, int neededMiB, ServerView server, ClusterView view) {
-        return ahead(spec, neededMiB, server, view)
-                .map(other ->
-                        new Refusal(
+        return findVmToYieldTo(spec, neededMiB, server, view)
+                .map(otherVm ->
+                        new PlacementRefusal(
                                 server.name(),
                                 "its free memory is being held for higher-priority VM '%s'"
-                                        .formatted(other),
+                                        .formatted(otherVm),
                                 false));
     }
 
     /** How much of the server's room others wait for, whoever comes first. */
-    static int claimed(VmSpec spec, ServerView server, ClusterView view) {
+    static int claimedMiB(VmSpec spec, ServerView server, ClusterView view) {
         return view.claims().stream()
                 .filter(claim -> !claim.vm().equals(spec.name()))
-                .filter(claim -> !claim.no().contains(server.name()))
+                .filter(claim -> !claim.excludedServers().contains(server.name()))
                 .filter(claim ->
-                        Candidates.unfit(claim.wish(), claim.memoryMiB(), server).isEmpty())
-                .mapToInt(Claim::memoryMiB)
+                        ServerEligibility.ineligibilityReason(claim.placement(), claim.memoryMiB(), server).isEmpty())
+                .mapToInt(MemoryClaim::memoryMiB)
                 .sum();
     }
 
     /** The VM for which {@code server}'s room is left, if it is not enough for both. */
-    private static Optional<VmName> ahead(
+    private static Optional<VmName> findVmToYieldTo(
             VmSpec spec, int neededMiB, ServerView server, ClusterView view) {
-        int free = server.freeMiB();
+        int freeMiB = server.freeMiB();
         var claims =
                 view.claims().stream()
                         .filter(claim -> claim.priority() > spec.priority())
                         .filter(claim -> !claim.vm().equals(spec.name()))
-                        .filter(claim -> !claim.no().contains(server.name()))
+                        .filter(claim -> !claim.excludedServers().contains(server.name()))
                         .sorted(
-                                Comparator.comparingInt(Claim::priority)
+                                Comparator.comparingInt(MemoryClaim::priority)
                                         .reversed()
                                         .thenComparing(claim -> claim.vm().value()))
                         .toList();
         for (var claim : claims) {
-            if (Candidates.unfit(claim.wish(), claim.memoryMiB(), server).isPresent()
-                    || claim.memoryMiB() > free) {
+            if (ServerEligibility.ineligibilityReason(claim.placement(), claim.memoryMiB(), server).isPresent()
+                    || claim.memoryMiB() > freeMiB) {
                 continue;
             }
-            free -= claim.memoryMiB();
-            if (free < neededMiB) {
+            freeMiB -= claim.memoryMiB();
+            if (freeMiB < neededMiB) {
                 return Optional.of(claim.vm());
             }
         }

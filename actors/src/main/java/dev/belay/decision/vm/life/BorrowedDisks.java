@@ -1,21 +1,21 @@
 package dev.belay.decision.vm.life;
 
-import dev.belay.decision.CopyStage;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerExplanation;
-import dev.belay.decision.vm.fit.Candidates;
-import dev.belay.decision.vm.fit.Emptying;
-import dev.belay.decision.vm.fit.PairFit;
-import dev.belay.decision.vm.state.Refusal;
+import dev.belay.decision.vm.fit.ServerEligibility;
+import dev.belay.decision.vm.fit.EvacuationPolicy;
+import dev.belay.decision.vm.fit.PairEligibility;
+import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmState.Copying;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Pairing;
 import dev.belay.decision.vm.state.VmState.Running;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import java.util.List;
@@ -43,94 +43,94 @@ final class BorrowedDisks {
      * follows its disks there before it has to. It leaves its own disks, which still work, only
      * once that server keeps memory for it.
      */
-    static Optional<Decision<VmEvent, VmAction>> leaveEarly(
-            VmSteps steps, Running s, RunRight holder, boolean again) {
-        var refused = Candidates.asked(s.vm().pursuit().refusals());
-        boolean may =
-                PairFit.isMirrorEnough(s.vm())
-                        && isSick(s.vm(), s.right(), steps.now())
-                        && (again || refused.isEmpty())
-                        && refusal(s, holder, steps.now()).isEmpty();
-        return may
+    static Optional<Decision<VmEvent, VmAction>> tryLeaveUnhealthyServer(
+            VmDecisionBuilder builder, Running state, RunRight mirror, boolean isRetry) {
+        var priorRefusals = ServerEligibility.reportedRefusals(state.vm().secondarySearch().refusals());
+        boolean canLeave =
+                PairEligibility.areAllDisksMirrored(state.vm())
+                        && isServerUnhealthy(state.vm(), state.runRight(), builder.context())
+                        && (isRetry || priorRefusals.isEmpty())
+                        && migrationRefusal(state, mirror, builder.context()).isEmpty();
+        return canLeave
                 ? Optional.of(
-                        steps.add(
+                        builder.add(
                                         new VmEvent.PairingTried(
-                                                steps.now().at(),
-                                                holder.server(),
+                                                builder.context().at(),
+                                                mirror.server(),
                                                 List.of(),
-                                                Optional.of(CopyStage.MIGRATION)))
-                                .act(room(s.vm(), holder))
-                                .accepted())
+                                                Optional.of(SyncStage.MIGRATION)))
+                                .addAction(reserveMemory(state.vm(), mirror))
+                                .build())
                 : Optional.empty();
     }
 
-    private static boolean isSick(Vm vm, RunRight right, Context now) {
-        return now.view().sick(right.server(), vm.spec()).isPresent();
+    private static boolean isServerUnhealthy(Vm vm, RunRight runRight, VmDecisionContext context) {
+        return context.view().worstUnhealthyComponent(runRight.server(), vm.spec()).isPresent();
     }
 
-    private static VmAction room(Vm vm, RunRight holder) {
-        return Actions.keep(holder, PairFit.secondaryMiB(vm.spec(), PairPurpose.MIGRATION));
+    private static VmAction reserveMemory(Vm vm, RunRight mirror) {
+        return VmActions.reserve(mirror, PairEligibility.secondaryMiB(vm.spec(), PairPurpose.MIGRATION));
     }
 
     static Decision<VmEvent, VmAction> whenPairing(
-            Pairing s, RunRight holder, Context now, VmInput input) {
-        var steps = new VmSteps(now, s);
+            Pairing state, RunRight mirror, VmDecisionContext context, VmInput input) {
+        var builder = new VmDecisionBuilder(context, state);
         return switch (input) {
             case VmInput.Reserved(var server, _, var epoch)
-                    when server.equals(holder.server()) && epoch.equals(holder.epoch()) ->
-                    leaveSick(steps, s, holder);
-            case VmInput.ReservationRefused(var server, var epoch, var why)
-                    when server.equals(holder.server()) && epoch.equals(holder.epoch()) ->
-                    stayHere(steps, List.of(new Refusal(server, why, true)));
+                    when server.equals(mirror.server()) && epoch.equals(mirror.epoch()) ->
+                    borrowAndMigrate(builder, state, mirror);
+            case VmInput.ReservationRefused(var server, var epoch, var reason)
+                    when server.equals(mirror.server()) && epoch.equals(mirror.epoch()) ->
+                    cancelPairing(builder, List.of(new PlacementRefusal(server, reason, true)));
             case VmInput.Tick _ ->
-                    isSick(s.vm(), s.right(), now)
-                                    && Candidates.gone(holder.server(), now.view()).isEmpty()
-                            ? VmSteps.ignored("waiting for " + holder.server() + " to reply")
-                            : stayHere(steps, List.of());
-            case VmInput.BackOffOver _ ->
-                    VmSteps.ignored("waiting for " + holder.server() + " to reply");
-            default -> VmPair.asRunning(s, now, input);
+                    isServerUnhealthy(state.vm(), state.runRight(), context)
+                                    && ServerEligibility.unavailabilityReason(mirror.server(), context.view()).isEmpty()
+                            ? VmDecisionBuilder.ignored("waiting for " + mirror.server() + " to reply")
+                            : cancelPairing(builder, List.of());
+            case VmInput.BackOffElapsed _ ->
+                    VmDecisionBuilder.ignored("waiting for " + mirror.server() + " to reply");
+            default -> VmPairing.handleAsRunning(state, context, input);
         };
     }
 
-    private static Decision<VmEvent, VmAction> stayHere(VmSteps steps, List<Refusal> refusals) {
-        return steps.add(new VmEvent.NoPartnerFound(steps.now().at(), refusals)).accepted();
+    private static Decision<VmEvent, VmAction> cancelPairing(VmDecisionBuilder builder, List<PlacementRefusal> refusals) {
+        return builder.add(new VmEvent.NoPeerFound(builder.context().at(), refusals)).build();
     }
 
-    private static Decision<VmEvent, VmAction> leaveSick(
-            VmSteps steps, Pairing s, RunRight holder) {
-        var now = steps.now();
-        var sick = now.view().sick(s.right().server(), s.vm().spec());
-        if (sick.isEmpty()
-                || !Candidates.canWin(now.view(), s.right())
-                || !Candidates.canWin(now.view(), holder)) {
-            return stayHere(steps, List.of());
+    private static Decision<VmEvent, VmAction> borrowAndMigrate(
+            VmDecisionBuilder builder, Pairing state, RunRight mirror) {
+        var context = builder.context();
+        var unhealthyComponent = context.view().worstUnhealthyComponent(state.runRight().server(), state.vm().spec());
+        if (unhealthyComponent.isEmpty()
+                || !ServerEligibility.canGoSolo(context.view(), state.runRight())
+                || !ServerEligibility.canGoSolo(context.view(), mirror)) {
+            return cancelPairing(builder, List.of());
         }
-        steps.add(
-                        new VmEvent.OwnDiskLeft(
-                                now.at(), s.right(), holder, ServerExplanation.sick(sick.get())))
-                .act(new VmAction.BorrowDisks(s.right(), holder));
-        return follow(steps, (Running) steps.state(), holder).accepted();
+        builder.add(
+                        new VmEvent.LocalDisksOutdated(
+                                context.at(), state.runRight(), mirror, ServerExplanation.unhealthyReason(unhealthyComponent.get())))
+                .addAction(new VmAction.BorrowDisks(state.runRight(), mirror));
+        return migrateToLender(builder, (Running) builder.state(), mirror).build();
     }
 
     /**
      * Leaves the VM's own disks for those of its mirror; empty if it cannot, and is to start anew.
      */
-    static Optional<Decision<VmEvent, VmAction>> leaveOwn(
-            VmSteps steps, RunRight primary, RunRight holder, String why) {
-        var now = steps.now();
-        if (!Candidates.lives(now.view(), primary) || !Candidates.lives(now.view(), holder)) {
+    static Optional<Decision<VmEvent, VmAction>> tryBorrow(
+            VmDecisionBuilder builder, RunRight primary, RunRight mirror, String reason) {
+        var context = builder.context();
+        if (!ServerEligibility.isIncarnationLive(context.view(), primary) || !ServerEligibility.isIncarnationLive(context.view(), mirror)) {
             return Optional.empty();
         }
         // The server that says so now says it again.
-        if (!Candidates.mayBeGranted(now.view(), primary)
-                || !Candidates.mayBeGranted(now.view(), holder)) {
-            return Optional.of(VmSteps.ignored("one of the two servers may be down"));
+        if (!ServerEligibility.canReceiveRunRight(context.view(), primary)
+                || !ServerEligibility.canReceiveRunRight(context.view(), mirror)) {
+            return Optional.of(VmDecisionBuilder.ignored("one of the two servers may be down"));
         }
         return Optional.of(
-                steps.add(new VmEvent.OwnDiskLeft(now.at(), primary, holder, why))
-                        .act(new VmAction.BorrowDisks(primary, holder))
-                        .accepted());
+                builder.add(new VmEvent.LocalDisksOutdated(context.at(), primary, mirror, reason))
+                        .addAction(new VmAction.BorrowDisks(primary, mirror))
+                        .build());
     }
 
     /**
@@ -138,175 +138,175 @@ final class BorrowedDisks {
      * runs.
      */
     static Optional<Decision<VmEvent, VmAction>> whenRunning(
-            Running s, RunRight lender, Context now, VmInput input) {
+            Running state, RunRight lender, VmDecisionContext context, VmInput input) {
         return switch (input) {
-            case VmInput.DiskFailed(var right, _, _) when right.equals(s.right()) ->
-                    Optional.of(VmSteps.ignored("the local disk copy is no longer in use"));
-            case VmInput.DiskSilent _ ->
-                    Optional.of(VmSteps.ignored("the local disk copy is no longer in use"));
-            case VmInput.PartnerLost(var claimant, var partner, var why)
-                    when claimant.equals(s.right()) && partner.equals(lender) ->
-                    Optional.of(end(new VmSteps(now, s), s.right(), lender, why).accepted());
+            case VmInput.DiskFailed(var runRight, _, _) when runRight.equals(state.runRight()) ->
+                    Optional.of(VmDecisionBuilder.ignored("the local disk copy is no longer in use"));
+            case VmInput.DiskStalled _ ->
+                    Optional.of(VmDecisionBuilder.ignored("the local disk copy is no longer in use"));
+            case VmInput.PeerLost(var claimant, var peer, var reason)
+                    when claimant.equals(state.runRight()) && peer.equals(lender) ->
+                    Optional.of(restartAfterMirrorLoss(new VmDecisionBuilder(context, state), state.runRight(), lender, reason).build());
             // That try was given up, and nothing of it runs any more.
-            case VmInput.GuestSent(var primary, var to)
-                    when primary.equals(s.right()) && to.equals(lender) ->
+            case VmInput.GuestSent(var primary, var target)
+                    when primary.equals(state.runRight()) && target.equals(lender) ->
                     Optional.of(
-                            end(
-                                            new VmSteps(now, s),
+                            restartAfterMirrorLoss(
+                                            new VmDecisionBuilder(context, state),
                                             primary,
                                             lender,
                                             "the guest had already been migrated")
-                                    .accepted());
-            case VmInput.PartnerLost _, VmInput.PairRaised _ ->
-                    Optional.of(VmSteps.ignored("running on the disks of " + lender));
+                                    .build());
+            case VmInput.PeerLost _, VmInput.SyncCompleted _ ->
+                    Optional.of(VmDecisionBuilder.ignored("running on the disks of " + lender));
             // The disks answer again, or are lost; nothing else helps the guest.
-            case VmInput.ReplicaHung(var right, _) when right.equals(lender) ->
-                    Optional.of(VmSteps.ignored("there is no other disk copy"));
-            case VmInput.Tick _ when s.vm().pursuit().failures() == 0 ->
-                    Optional.of(follow(new VmSteps(now, s), s, lender).accepted());
-            case VmInput.BackOffOver(var epoch) when epoch.equals(s.vm().epoch()) ->
-                    Optional.of(follow(new VmSteps(now, s), s, lender).accepted());
-            case VmInput.Tick _, VmInput.BackOffOver _, VmInput.Settled _ ->
-                    Optional.of(VmSteps.ignored("running on the disks of " + lender));
+            case VmInput.ReplicaHung(var runRight, _) when runRight.equals(lender) ->
+                    Optional.of(VmDecisionBuilder.ignored("there is no other disk copy"));
+            case VmInput.Tick _ when state.vm().secondarySearch().failures() == 0 ->
+                    Optional.of(migrateToLender(new VmDecisionBuilder(context, state), state, lender).build());
+            case VmInput.BackOffElapsed(var epoch) when epoch.equals(state.vm().epoch()) ->
+                    Optional.of(migrateToLender(new VmDecisionBuilder(context, state), state, lender).build());
+            case VmInput.Tick _, VmInput.BackOffElapsed _, VmInput.Stabilized _ ->
+                    Optional.of(VmDecisionBuilder.ignored("running on the disks of " + lender));
             default ->
-                    VmSolo.trouble(input, lender)
-                            .map(why ->
-                                    end(new VmSteps(now, s), s.right(), lender, why).accepted());
+                    VmSolo.failureReason(input, lender)
+                            .map(reason ->
+                                    restartAfterMirrorLoss(new VmDecisionBuilder(context, state), state.runRight(), lender, reason).build());
         };
     }
 
-    private static VmSteps end(VmSteps steps, RunRight right, RunRight lender, String why) {
-        return VmRecovery.stopToRestart(
-                steps,
-                right,
+    private static VmDecisionBuilder restartAfterMirrorLoss(VmDecisionBuilder builder, RunRight runRight, RunRight lender, String reason) {
+        return VmRecovery.killForRestart(
+                builder,
+                runRight,
                 "%s, and the mirror on server %s was lost: %s"
-                        .formatted(why(steps, right), lender.server(), why),
+                        .formatted(departureReason(builder, runRight), lender.server(), reason),
                 true);
     }
 
     /** The VM leaves its own disk for a dead uplink, too. */
-    private static String why(VmSteps steps, RunRight right) {
-        return steps.now().view().sick(right.server(), steps.vm().spec()).isPresent()
-                ? Emptying.why(steps.vm(), right, steps.now().view())
-                : "the VM stopped using its disk copy on server %s".formatted(right.server());
+    private static String departureReason(VmDecisionBuilder builder, RunRight runRight) {
+        return builder.context().view().worstUnhealthyComponent(runRight.server(), builder.vm().spec()).isPresent()
+                ? EvacuationPolicy.departureReason(builder.vm(), runRight, builder.context().view())
+                : "the VM stopped using its disk copy on server %s".formatted(runRight.server());
     }
 
     // ---- to the server that has its disks
 
-    private static VmSteps follow(VmSteps steps, Running s, RunRight lender) {
-        var refusal = refusal(s, lender, steps.now());
+    private static VmDecisionBuilder migrateToLender(VmDecisionBuilder builder, Running state, RunRight lender) {
+        var refusal = migrationRefusal(state, lender, builder.context());
         if (refusal.isPresent()) {
-            var known = s.vm().pursuit().refusals().equals(List.of(refusal.get()));
-            return known
-                    ? steps
-                    : steps.add(
-                            new VmEvent.NoPartnerFound(steps.now().at(), List.of(refusal.get())));
+            var isAlreadyRecorded = state.vm().secondarySearch().refusals().equals(List.of(refusal.get()));
+            return isAlreadyRecorded
+                    ? builder
+                    : builder.add(
+                            new VmEvent.NoPeerFound(builder.context().at(), List.of(refusal.get())));
         }
-        steps.add(new VmEvent.PairGranted(steps.now().at(), s.right(), lender));
-        return steps.act(room(s.vm(), lender)).act(VmPair.prepare((Copying) steps.state()));
+        builder.add(new VmEvent.PairGranted(builder.context().at(), state.runRight(), lender));
+        return builder.addAction(reserveMemory(state.vm(), lender)).addAction(VmPairing.prepareSecondary((Syncing) builder.state()));
     }
 
-    private static Optional<Refusal> refusal(Running s, RunRight lender, Context now) {
-        if (!s.vm().isWanted()
-                || !Candidates.canWin(now.view(), s.right())
-                || !Candidates.canWin(now.view(), lender)) {
-            return Optional.of(new Refusal(lender.server(), "currently not responding", false));
+    private static Optional<PlacementRefusal> migrationRefusal(Running state, RunRight lender, VmDecisionContext context) {
+        if (!state.vm().shouldRun()
+                || !ServerEligibility.canGoSolo(context.view(), state.runRight())
+                || !ServerEligibility.canGoSolo(context.view(), lender)) {
+            return Optional.of(new PlacementRefusal(lender.server(), "currently not responding", false));
         }
-        var view = now.view();
-        return PairFit.refusal(
-                s.vm(),
+        var view = context.view();
+        return PairEligibility.refusal(
+                state.vm(),
                 PairPurpose.MIGRATION,
                 view,
-                view.server(s.right().server()).orElseThrow(),
+                view.server(state.runRight().server()).orElseThrow(),
                 view.server(lender.server()).orElseThrow(),
                 List.of());
     }
 
-    static Decision<VmEvent, VmAction> whenCopying(
-            Copying s, RunRight lender, Context now, VmInput input) {
-        var steps = new VmSteps(now, s);
+    static Decision<VmEvent, VmAction> whenSyncing(
+            Syncing state, RunRight lender, VmDecisionContext context, VmInput input) {
+        var builder = new VmDecisionBuilder(context, state);
         return switch (input) {
-            case VmInput.SecondaryReady(var secondary, var at)
-                    when secondary.equals(lender) && at.purpose() == PairPurpose.MIGRATION ->
-                    VmSteps.tell(new VmAction.RaisePair(s.primary(), lender, at));
-            case VmInput.RaiseAdvanced(var primary, var secondary, var stage, var percent)
-                    when primary.equals(s.primary())
+            case VmInput.SecondaryReady(var secondary, var address)
+                    when secondary.equals(lender) && address.purpose() == PairPurpose.MIGRATION ->
+                    VmDecisionBuilder.actionOnly(new VmAction.StartSync(state.primary(), lender, address));
+            case VmInput.SyncAdvanced(var primary, var secondary, var stage, var percent)
+                    when primary.equals(state.primary())
                             && secondary.equals(lender)
-                            && VmPair.advances(s, stage, percent) ->
-                    steps.add(new VmEvent.RaiseProgressed(now.at(), lender, stage, percent))
-                            .accepted();
+                            && VmPairing.shouldRecordProgress(state, stage, percent) ->
+                    builder.add(new VmEvent.SyncProgressed(context.at(), lender, stage, percent))
+                            .build();
             // Its server may be back in a moment, and the first one says so again.
             case VmInput.GuestSent _
-                    when Candidates.lives(now.view(), lender)
-                            && !Candidates.canWin(now.view(), lender) ->
-                    VmSteps.ignored("the target server is not responding");
-            case VmInput.GuestSent(var primary, var to)
-                    when primary.equals(s.primary()) && to.equals(lender) ->
-                    sent(steps, s, lender).accepted();
+                    when ServerEligibility.isIncarnationLive(context.view(), lender)
+                            && !ServerEligibility.canGoSolo(context.view(), lender) ->
+                    VmDecisionBuilder.ignored("the target server is not responding");
+            case VmInput.GuestSent(var primary, var target)
+                    when primary.equals(state.primary()) && target.equals(lender) ->
+                    onGuestSent(builder, state, lender).build();
             // The primary does not know yet that it has left its own disks.
-            case VmInput.PairRaised(var primary, var secondary, _)
-                    when primary.equals(s.primary()) && secondary.equals(lender) ->
-                    VmSteps.tell(new VmAction.BorrowDisks(primary, lender));
-            case VmInput.RaiseFailed(var primary, var secondary, var why)
-                    when primary.equals(s.primary()) && secondary.equals(lender) ->
-                    stay(steps, s, why).accepted();
-            case VmInput.ReservationRefused(var server, var epoch, var why)
+            case VmInput.SyncCompleted(var primary, var secondary, _)
+                    when primary.equals(state.primary()) && secondary.equals(lender) ->
+                    VmDecisionBuilder.actionOnly(new VmAction.BorrowDisks(primary, lender));
+            case VmInput.SyncFailed(var primary, var secondary, var reason)
+                    when primary.equals(state.primary()) && secondary.equals(lender) ->
+                    abortMigration(builder, state, reason).build();
+            case VmInput.ReservationRefused(var server, var epoch, var reason)
                     when server.equals(lender.server()) && epoch.equals(lender.epoch()) ->
-                    stay(steps, s, why).accepted();
-            case VmInput.Tick _ when now.view().isEmptied(lender.server()) ->
-                    stay(steps, s, Emptying.why(lender)).accepted();
-            case VmInput.Tick _, VmInput.BackOffOver _ ->
-                    VmSteps.ignored("migrating to server " + lender.server());
-            default -> asRunning(s, now, input);
+                    abortMigration(builder, state, reason).build();
+            case VmInput.Tick _ when context.view().isInMaintenance(lender.server()) ->
+                    abortMigration(builder, state, EvacuationPolicy.departureReason(lender)).build();
+            case VmInput.Tick _, VmInput.BackOffElapsed _ ->
+                    VmDecisionBuilder.ignored("migrating to server " + lender.server());
+            default -> handleAsRunning(state, context, input);
         };
     }
 
-    private static VmSteps sent(VmSteps steps, Copying s, RunRight lender) {
-        if (!Candidates.canWin(steps.now().view(), lender)) {
-            return end(
-                    stay(steps, s, "the target server is not responding"),
-                    s.primary(),
+    private static VmDecisionBuilder onGuestSent(VmDecisionBuilder builder, Syncing state, RunRight lender) {
+        if (!ServerEligibility.canGoSolo(builder.context().view(), lender)) {
+            return restartAfterMirrorLoss(
+                    abortMigration(builder, state, "the target server is not responding"),
+                    state.primary(),
                     lender,
                     "currently not responding");
         }
-        VmRecovery.begin(steps, s.primary(), why(steps, s.primary()), false);
-        return VmSolo.solo(steps, lender, s.primary(), why(steps, s.primary()));
+        VmRecovery.beginFailover(builder, state.primary(), departureReason(builder, state.primary()), false);
+        return VmSolo.goSolo(builder, lender, state.primary(), departureReason(builder, state.primary()));
     }
 
     /** The guest runs on, over the same disks. */
-    static VmSteps stay(VmSteps steps, Copying s, String why) {
-        var lender = s.secondary();
-        return steps.add(new VmEvent.PairEnded(steps.now().at(), s.primary(), lender, why, true))
-                .act(new VmAction.BorrowDisks(s.primary(), lender))
-                .act(
+    static VmDecisionBuilder abortMigration(VmDecisionBuilder builder, Syncing state, String reason) {
+        var lender = state.secondary();
+        return builder.add(new VmEvent.PairAborted(builder.context().at(), state.primary(), lender, reason, true))
+                .addAction(new VmAction.BorrowDisks(state.primary(), lender))
+                .addAction(
                         new VmAction.PrepareSecondary(
                                 lender,
-                                s.primary(),
+                                state.primary(),
                                 PairPurpose.MIRROR,
-                                s.vm().spec().at(Level.RESTART),
-                                s.vm().past()));
+                                state.vm().spec().atLevel(ProtectionLevel.RESTART),
+                                state.vm().diskHistory()));
     }
 
     /** What happens to the VM itself comes first. */
-    private static Decision<VmEvent, VmAction> asRunning(Copying s, Context now, VmInput input) {
-        var decision = VmRunning.whenRunning(new Running(s.vm(), s.primary()), now, input);
-        if (!(decision instanceof Accepted<VmEvent, VmAction> more)) {
+    private static Decision<VmEvent, VmAction> handleAsRunning(Syncing state, VmDecisionContext context, VmInput input) {
+        var decision = VmRunning.whenRunning(new Running(state.vm(), state.primary()), context, input);
+        if (!(decision instanceof Accepted<VmEvent, VmAction> accepted)) {
             return decision;
         }
-        var steps = stay(new VmSteps(now, s), s, "interrupted by another operation");
-        steps.addAll(more);
-        return steps.accepted();
+        var builder = abortMigration(new VmDecisionBuilder(context, state), state, "interrupted by another operation");
+        builder.addAll(accepted);
+        return builder.build();
     }
 
     /** What a VM that borrows disks still waits for. */
-    static List<VmAction> pending(Vm vm, RunRight right) {
-        return vm.lender()
+    static List<VmAction> pendingActions(Vm vm, RunRight runRight) {
+        return vm.diskLender()
                 .map(lender ->
-                        vm.pursuit().failures() > 0
+                        vm.secondarySearch().failures() > 0
                                 ? List.of(
-                                        new VmAction.BorrowDisks(right, lender),
-                                        SecondServer.wake(vm))
-                                : List.<VmAction>of(new VmAction.BorrowDisks(right, lender)))
+                                        new VmAction.BorrowDisks(runRight, lender),
+                                        SecondServerSearch.scheduleRetry(vm))
+                                : List.<VmAction>of(new VmAction.BorrowDisks(runRight, lender)))
                 .orElse(List.of());
     }
 }

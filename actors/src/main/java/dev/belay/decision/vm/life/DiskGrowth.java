@@ -4,8 +4,8 @@ import dev.belay.decision.Decision;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.vm.fit.Emptying;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.fit.EvacuationPolicy;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.DiskKind;
@@ -22,54 +22,54 @@ import java.util.stream.IntStream;
 public final class DiskGrowth {
     private DiskGrowth() {}
 
-    public static boolean grows(VmSpec now, VmSpec wish) {
-        return !now.disks().equals(wish.disks()) && onlyGrows(now, wish);
+    public static boolean isGrowth(VmSpec current, VmSpec requested) {
+        return !current.disks().equals(requested.disks()) && isSameOrLarger(current, requested);
     }
 
     /** Why the VM must not give up its second copy now. */
-    static Optional<String> refusal(VmState.Present state, ClusterView view) {
-        if (state instanceof VmState.Copying) {
+    static Optional<String> rejectionReason(VmState.Present state, ClusterView view) {
+        if (state instanceof VmState.Syncing) {
             return Optional.of("it is syncing or migrating");
         }
-        if (view.disarming().isPresent()) {
+        if (view.disarmPeriod().isPresent()) {
             return Optional.of("the cluster is disarmed, because they could not resync");
         }
-        boolean isFailing =
-                state.vm().lender().isPresent()
-                        || Rights.right(state)
-                                .flatMap(right -> Emptying.sickDisk(right.server(), view))
+        boolean isStorageFailing =
+                state.vm().diskLender().isPresent()
+                        || RunRights.current(state)
+                                .flatMap(runRight -> EvacuationPolicy.unhealthyDisk(runRight.server(), view))
                                 .isPresent();
-        return Optional.of("its server's storage is failing or full").filter(_ -> isFailing);
+        return Optional.of("its server's storage is failing or full").filter(_ -> isStorageFailing);
     }
 
     /** Whether the disks are the same, except for sizes that can grow in a running VM. */
-    static boolean onlyGrows(VmSpec now, VmSpec wish) {
-        return now.disks().size() == wish.disks().size()
-                && IntStream.range(0, now.disks().size())
-                        .allMatch(k -> onlyGrows(now.disks().get(k), wish.disks().get(k)));
+    static boolean isSameOrLarger(VmSpec current, VmSpec requested) {
+        return current.disks().size() == requested.disks().size()
+                && IntStream.range(0, current.disks().size())
+                        .allMatch(i -> isSameOrLarger(current.disks().get(i), requested.disks().get(i)));
     }
 
-    private static boolean onlyGrows(DiskSpec now, DiskSpec wish) {
-        return now.equals(wish)
-                || (now.kind() == DiskKind.MIRRORED
-                        && !now.isInternal()
-                        && !now.fastPath()
-                        && wish.sizeMiB() > now.sizeMiB()
-                        && now.withSizeMiB(wish.sizeMiB()).equals(wish));
+    private static boolean isSameOrLarger(DiskSpec current, DiskSpec requested) {
+        return current.equals(requested)
+                || (current.kind() == DiskKind.MIRRORED
+                        && !current.isInternal()
+                        && !current.fastPath()
+                        && requested.sizeMiB() > current.sizeMiB()
+                        && current.withSizeMiB(requested.sizeMiB()).equals(requested));
     }
 
-    static List<VmAction> pending(VmState.Running s) {
-        return s.vm().isGrowing() && s.vm().mirror().isEmpty()
-                ? List.of(new VmAction.GrowDisks(s.right(), s.vm().spec().disks()))
+    static List<VmAction> pendingActions(VmState.Running state) {
+        return state.vm().isGrowing() && state.vm().mirror().isEmpty()
+                ? List.of(new VmAction.GrowDisks(state.runRight(), state.vm().spec().disks()))
                 : List.of();
     }
 
-    static Decision<VmEvent, VmAction> done(
-            VmState.Running s, Context now, VmInput.DisksGrown grown) {
-        return pending(s).contains(new VmAction.GrowDisks(grown.right(), grown.disks()))
-                ? SecondServer.pursue(
-                                new VmSteps(now, s).add(new VmEvent.DiskGrowthEnded(now.at())))
-                        .accepted()
-                : VmSteps.ignored("these sizes are not awaited");
+    static Decision<VmEvent, VmAction> onDisksGrown(
+            VmState.Running state, VmDecisionContext context, VmInput.DisksGrown report) {
+        return pendingActions(state).contains(new VmAction.GrowDisks(report.runRight(), report.disks()))
+                ? SecondServerSearch.advance(
+                                new VmDecisionBuilder(context, state).add(new VmEvent.DiskGrowthEnded(context.at())))
+                        .build()
+                : VmDecisionBuilder.ignored("these sizes are not awaited");
     }
 }

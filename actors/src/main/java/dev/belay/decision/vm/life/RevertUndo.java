@@ -15,7 +15,7 @@ final class RevertUndo {
     private RevertUndo() {}
 
     static Decision<VmEvent, VmAction> decide(
-            VmState.Present state, VmSteps steps, VmInput.UndoRevert undo) {
+            VmState.Present state, VmDecisionBuilder builder, VmInput.UndoRevert undo) {
         var vm = state.vm();
         var name = vm.spec().name();
         if (!(state instanceof VmState.Stopped)) {
@@ -23,8 +23,8 @@ final class RevertUndo {
                     "VM '%1$s' must be stopped first: belay vm stop %1$s --wait".formatted(name));
         }
         if (vm.deleting()
-                || !vm.spec().equals(undo.from())
-                || !vm.past().kept().contains(undo.disks())) {
+                || !vm.spec().equals(undo.baseSpec())
+                || !vm.diskHistory().orphanedDisks().contains(undo.disks())) {
             return conflict(
                     "VM '%s' was just changed or deleted by someone else. Review it and try again"
                             .formatted(name));
@@ -32,20 +32,20 @@ final class RevertUndo {
         if (vm.spec().isPinned()) {
             return conflict("VM '%s' has a local disk. Detach it first".formatted(name));
         }
-        var level = VmLevels.refusal(undo.spec(), undo.spec().level());
-        if (level.isPresent()) {
-            return level.get();
+        var levelRejection = VmLevels.validate(undo.spec(), undo.spec().level());
+        if (levelRejection.isPresent()) {
+            return levelRejection.get();
         }
-        var at = steps.now().at();
-        steps.add(new VmEvent.RevertRequested(at, undo.spec(), false))
+        var at = builder.context().at();
+        builder.add(new VmEvent.RevertRequested(at, undo.spec(), false))
                 .add(new VmEvent.VmReverted(at));
-        return DiskChange.refusal(
-                        DiskChange.withDisksOf(steps.vm(), undo.disks(), Optional.empty()),
+        return DiskChange.validate(
+                        DiskChange.withDisksOf(builder.vm(), undo.disks(), Optional.empty()),
                         undo.spec())
                 .map(RevertUndo::conflict)
                 .orElseGet(() ->
-                        steps.add(new VmEvent.DisksInherited(at, undo.disks(), Optional.empty()))
-                                .accepted());
+                        builder.add(new VmEvent.DisksInherited(at, undo.disks(), Optional.empty()))
+                                .build());
     }
 
     private static Decision<VmEvent, VmAction> conflict(String message) {

@@ -5,11 +5,11 @@ import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.vm.fit.DiskHolds;
+import dev.belay.decision.vm.fit.DiskJobConflicts;
 import dev.belay.decision.vm.state.DiskChange;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmState.Copying;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
@@ -32,50 +32,50 @@ import java.util.stream.Stream;
 final class VmChanges {
     private VmChanges() {}
 
-    static Decision<VmEvent, VmAction> change(Present state, VmSteps steps, VmInput.Change change) {
+    static Decision<VmEvent, VmAction> change(Present state, VmDecisionBuilder builder, VmInput.ChangeSpec change) {
         var vm = state.vm();
-        var wish = change.spec();
+        var requested = change.spec();
         if (vm.deleting()) {
-            return conflict("VM '%s' is being deleted".formatted(wish.name()));
+            return conflict("VM '%s' is being deleted".formatted(requested.name()));
         }
-        if (wish.equals(vm.spec())) {
-            return VmSteps.ignored("no change");
+        if (requested.equals(vm.spec())) {
+            return VmDecisionBuilder.ignored("no change");
         }
-        if (change.from().filter(from -> !from.equals(vm.spec())).isPresent()) {
+        if (change.baseSpec().filter(baseSpec -> !baseSpec.equals(vm.spec())).isPresent()) {
             return conflict(
                     "VM '%s' was just changed by someone else. Review it and try again"
-                            .formatted(wish.name()));
+                            .formatted(requested.name()));
         }
-        if (bypassesLibvirt(vm.spec(), wish)) {
+        if (bypassesLibvirt(vm.spec(), requested)) {
             return new Rejected<>(
                     Reason.UNSUPPORTED,
                     "libvirt defines the hardware of VM '%1$s'. Stop the VM, edit it with virt-manager or virsh edit, then run belay vm change %1$s --from-libvirt on that server"
-                            .formatted(wish.name()));
+                            .formatted(requested.name()));
         }
-        var level = VmLevels.refusal(wish, wish.level());
-        if (level.isPresent()) {
-            return level.get();
+        var levelRejection = VmLevels.validate(requested, requested.level());
+        if (levelRejection.isPresent()) {
+            return levelRejection.get();
         }
         return switch (state) {
-            case Stopped _ -> whileItRests(steps, wish);
-            case Waiting _ -> whileItRests(steps, wish);
-            default -> whileItRuns(state, steps, wish);
+            case Stopped _ -> changeWhileStopped(builder, requested);
+            case Waiting _ -> changeWhileStopped(builder, requested);
+            default -> changeWhileRunning(state, builder, requested);
         };
     }
 
     /** Whether the specification would no longer match an adopted VM's definition. */
-    private static boolean bypassesLibvirt(VmSpec now, VmSpec wish) {
-        if (now.adopted().isEmpty() || !now.adopted().equals(wish.adopted())) {
-            return now.adopted().isPresent() != wish.adopted().isPresent();
+    private static boolean bypassesLibvirt(VmSpec current, VmSpec requested) {
+        if (current.adopted().isEmpty() || !current.adopted().equals(requested.adopted())) {
+            return current.adopted().isPresent() != requested.adopted().isPresent();
         }
-        return !DiskGrowth.onlyGrows(now, wish)
-                || !withoutAddresses(now)
+        return !DiskGrowth.isSameOrLarger(current, requested)
+                || !withoutAddresses(current)
                         .equals(
-                                withoutAddresses(wish)
-                                        .withUnseenOf(now)
-                                        .withPlacement(now.placement())
-                                        .withShutdown(now.shutdown())
-                                        .withDisks(now.disks()));
+                                withoutAddresses(requested)
+                                        .withManagementSettingsOf(current)
+                                        .withPlacement(current.placement())
+                                        .withShutdown(current.shutdown())
+                                        .withDisks(current.disks()));
     }
 
     private static VmSpec withoutAddresses(VmSpec spec) {
@@ -83,149 +83,149 @@ final class VmChanges {
                 spec.nics().stream().map(nic -> nic.withAddress(Optional.empty())).toList());
     }
 
-    private static Decision<VmEvent, VmAction> whileItRests(VmSteps steps, VmSpec wish) {
-        var refusal = DiskChange.refusal(steps.vm(), wish);
-        if (refusal.isPresent()) {
-            return new Rejected<>(Reason.UNSUPPORTED, refusal.get());
+    private static Decision<VmEvent, VmAction> changeWhileStopped(VmDecisionBuilder builder, VmSpec requested) {
+        var rejectionReason = DiskChange.validate(builder.vm(), requested);
+        if (rejectionReason.isPresent()) {
+            return new Rejected<>(Reason.UNSUPPORTED, rejectionReason.get());
         }
-        boolean waits = steps.state() instanceof Waiting;
-        steps.add(new VmEvent.SpecChanged(steps.now().at(), wish));
-        return (waits ? VmPlacement.pursue(steps, List.of()) : steps).accepted();
+        boolean isWaiting = builder.state() instanceof Waiting;
+        builder.add(new VmEvent.SpecChanged(builder.context().at(), requested));
+        return (isWaiting ? VmPlacement.advance(builder, List.of()) : builder).build();
     }
 
-    private static Decision<VmEvent, VmAction> whileItRuns(
-            Present state, VmSteps steps, VmSpec wish) {
+    private static Decision<VmEvent, VmAction> changeWhileRunning(
+            Present state, VmDecisionBuilder builder, VmSpec requested) {
         var spec = state.vm().spec();
-        var fixed = fixed(spec, wish);
-        if (!fixed.isEmpty()) {
+        var restartFields = changesRequiringRestart(spec, requested);
+        if (!restartFields.isEmpty()) {
             return conflict(
                     "VM '%1$s' must be stopped to change its %2$s. Run belay vm stop %1$s --wait, repeat this change, then run belay vm start %1$s"
-                            .formatted(wish.name(), String.join(", ", fixed)));
+                            .formatted(requested.name(), String.join(", ", restartFields)));
         }
-        if (!(state instanceof Running || state instanceof Copying || state instanceof Lockstep)) {
+        if (!(state instanceof Running || state instanceof Syncing || state instanceof Lockstep)) {
             return conflict(
-                    DiskHolds.refusal(state, steps.now().view())
+                    DiskJobConflicts.jobRejectionReason(state, builder.context().view())
                             .orElse(
                                     "VM '%s' is changing state. Try again in a moment"
-                                            .formatted(wish.name())));
+                                            .formatted(requested.name())));
         }
-        boolean grows = !wish.disks().equals(spec.disks());
-        var notNow = DiskGrowth.refusal(state, steps.now().view()).filter(_ -> grows);
-        if (notNow.isPresent()) {
+        boolean isGrowing = !requested.disks().equals(spec.disks());
+        var growthObstacle = DiskGrowth.rejectionReason(state, builder.context().view()).filter(_ -> isGrowing);
+        if (growthObstacle.isPresent()) {
             return conflict(
                     "Cannot resize the disks of VM '%s' while %s. Try again later"
-                            .formatted(wish.name(), notNow.get()));
+                            .formatted(requested.name(), growthObstacle.get()));
         }
-        boolean otherMedia = !wish.cdroms().equals(spec.cdroms());
-        var busy = otherMedia ? whyNoOtherMedia(state) : Optional.<String>empty();
-        if (busy.isPresent()) {
-            return conflict(busy.get().formatted(wish.name()));
+        boolean isIsoChanged = !requested.cdroms().equals(spec.cdroms());
+        var isoRejection = isIsoChanged ? isoChangeRejection(state) : Optional.<String>empty();
+        if (isoRejection.isPresent()) {
+            return conflict(isoRejection.get().formatted(requested.name()));
         }
-        var outside =
-                Stream.concat(Rights.right(state).stream(), Rights.secondary(state).stream())
-                        .filter(right -> !wish.placement().allows(right.server()))
+        var excludedReplica =
+                Stream.concat(RunRights.current(state).stream(), RunRights.secondary(state).stream())
+                        .filter(runRight -> !requested.placement().allows(runRight.server()))
                         .findFirst();
-        if (outside.isPresent()) {
+        if (excludedReplica.isPresent()) {
             return conflict(
                     "VM '%s' is currently on %s, which is not listed in placement.only"
-                            .formatted(wish.name(), outside.get().server()));
+                            .formatted(requested.name(), excludedReplica.get().server()));
         }
-        var atOnce = wish.at(spec.level());
-        if (!atOnce.equals(spec)) {
-            steps.add(new VmEvent.SpecChanged(steps.now().at(), atOnce));
+        var specAtCurrentLevel = requested.atLevel(spec.level());
+        if (!specAtCurrentLevel.equals(spec)) {
+            builder.add(new VmEvent.SpecChanged(builder.context().at(), specAtCurrentLevel));
         }
-        if (grows) {
-            steps.add(new VmEvent.DiskGrowthBegan(steps.now().at()));
+        if (isGrowing) {
+            builder.add(new VmEvent.DiskGrowthBegan(builder.context().at()));
         }
-        if (otherMedia) {
-            Rights.right(state)
-                    .ifPresent(right -> steps.act(new VmAction.SetMedia(right, wish.cdroms())));
+        if (isIsoChanged) {
+            RunRights.current(state)
+                    .ifPresent(runRight -> builder.addAction(new VmAction.SetIsos(runRight, requested.cdroms())));
         }
-        return wish.level() == spec.level()
-                ? steps.accepted()
-                : VmLevels.protect((Present) steps.state(), steps, wish.level());
+        return requested.level() == spec.level()
+                ? builder.build()
+                : VmLevels.changeLevel((Present) builder.state(), builder, requested.level());
     }
 
     /** Two copies of a guest would read different things for a moment, or for ever. */
-    private static Optional<String> whyNoOtherMedia(Present state) {
-        if (state instanceof Copying s && s.purpose() == PairPurpose.MIGRATION) {
+    private static Optional<String> isoChangeRejection(Present state) {
+        if (state instanceof Syncing s && s.purpose() == PairPurpose.MIGRATION) {
             return Optional.of("VM '%s' is being live-migrated. Try again in a moment");
         }
-        boolean isPair =
+        boolean isLockstepPair =
                 state instanceof Lockstep
-                        || (state instanceof Copying s && s.purpose() == PairPurpose.LOCKSTEP);
-        return isPair
+                        || (state instanceof Syncing s && s.purpose() == PairPurpose.LOCKSTEP);
+        return isLockstepPair
                 ? Optional.of(
                         "Cannot change an ISO while VM '%1$s' is in lockstep, because both instances would have to switch at the same instant. Run belay vm protect %1$s --level component --wait, repeat this change, then run belay vm protect %1$s --level system")
                 : Optional.empty();
     }
 
     /** What differs that a guest sees, or that the servers were told when it started. */
-    private static List<String> fixed(VmSpec now, VmSpec wish) {
+    private static List<String> changesRequiringRestart(VmSpec current, VmSpec requested) {
         var fields = new ArrayList<String>();
-        add(fields, "memory", now.memoryMiB() == wish.memoryMiB());
-        add(fields, "CPUs", now.cpus() == wish.cpus());
-        add(
+        addUnlessEqual(fields, "memory", current.memoryMiB() == requested.memoryMiB());
+        addUnlessEqual(fields, "CPUs", current.cpus() == requested.cpus());
+        addUnlessEqual(
                 fields,
-                now.disks().stream().anyMatch(DiskSpec::fastPath)
+                current.disks().stream().anyMatch(DiskSpec::fastPath)
                         ? "disks (fastPath disks cannot grow online)"
                         : "disks",
-                DiskGrowth.onlyGrows(now, wish));
-        add(fields, "NICs", now.nics().equals(wish.nics()));
-        if (DiskGrowth.onlyGrows(now, wish)
-                && now.nics().equals(wish.nics())
-                && drives(now).equals(drives(wish))) {
-            add(fields, "device slots", now.slots().equals(wish.slots()));
-            add(fields, "boot order", BootOrder.names(now).equals(BootOrder.names(wish)));
+                DiskGrowth.isSameOrLarger(current, requested));
+        addUnlessEqual(fields, "NICs", current.nics().equals(requested.nics()));
+        if (DiskGrowth.isSameOrLarger(current, requested)
+                && current.nics().equals(requested.nics())
+                && driveNames(current).equals(driveNames(requested))) {
+            addUnlessEqual(fields, "device slots", current.slots().equals(requested.slots()));
+            addUnlessEqual(fields, "boot order", BootOrder.names(current).equals(BootOrder.names(requested)));
         }
-        add(fields, "kernel", now.boot().equals(wish.boot()));
-        add(fields, "shutdown timeout", now.shutdown().seconds() == wish.shutdown().seconds());
-        add(fields, "latency budget", now.latencyBudgetMillis().equals(wish.latencyBudgetMillis()));
-        add(fields, "guest agent", now.guestAgent() == wish.guestAgent());
-        add(fields, "screen", now.hasScreen() == wish.hasScreen());
-        add(fields, "vapic", now.hasVapic() == wish.hasVapic());
-        var has = now.hardware();
-        var wants = wish.hardware();
-        add(fields, "CPU model", has.cpu().equals(wants.cpu()));
-        add(fields, "CPU flags", has.flags().equals(wants.flags()));
-        add(fields, "UUID", has.uuid().equals(wants.uuid()));
-        add(fields, "random number device", has.hasRng() == wants.hasRng());
-        add(fields, "TPM", has.hasTpm() == wants.hasTpm());
-        add(fields, "generation ID", has.generationId().equals(wants.generationId()));
-        add(fields, "time zone", has.timeZone().equals(wants.timeZone()));
-        add(fields, "libvirt definition", now.adopted().equals(wish.adopted()));
-        add(fields, "system", now.system() == wish.system());
-        add(fields, "CD drives", drives(now).equals(drives(wish)));
-        add(fields, "firmware", now.firmware() == wish.firmware());
-        add(
+        addUnlessEqual(fields, "kernel", current.boot().equals(requested.boot()));
+        addUnlessEqual(fields, "shutdown timeout", current.shutdown().seconds() == requested.shutdown().seconds());
+        addUnlessEqual(fields, "latency budget", current.latencyBudgetMillis().equals(requested.latencyBudgetMillis()));
+        addUnlessEqual(fields, "guest agent", current.guestAgent() == requested.guestAgent());
+        addUnlessEqual(fields, "screen", current.hasScreen() == requested.hasScreen());
+        addUnlessEqual(fields, "vapic", current.hasVapic() == requested.hasVapic());
+        var currentHardware = current.hardware();
+        var requestedHardware = requested.hardware();
+        addUnlessEqual(fields, "CPU model", currentHardware.cpu().equals(requestedHardware.cpu()));
+        addUnlessEqual(fields, "CPU flags", currentHardware.flags().equals(requestedHardware.flags()));
+        addUnlessEqual(fields, "UUID", currentHardware.uuid().equals(requestedHardware.uuid()));
+        addUnlessEqual(fields, "random number device", currentHardware.hasRng() == requestedHardware.hasRng());
+        addUnlessEqual(fields, "TPM", currentHardware.hasTpm() == requestedHardware.hasTpm());
+        addUnlessEqual(fields, "generation ID", currentHardware.generationId().equals(requestedHardware.generationId()));
+        addUnlessEqual(fields, "time zone", currentHardware.timeZone().equals(requestedHardware.timeZone()));
+        addUnlessEqual(fields, "libvirt definition", current.adopted().equals(requested.adopted()));
+        addUnlessEqual(fields, "system", current.guestOs() == requested.guestOs());
+        addUnlessEqual(fields, "CD drives", driveNames(current).equals(driveNames(requested)));
+        addUnlessEqual(fields, "firmware", current.firmware() == requested.firmware());
+        addUnlessEqual(
                 fields,
                 "cloud-init data",
-                now.cloudInit().equals(wish.cloudInit())
-                        && now.cloudNetwork().equals(wish.cloudNetwork()));
-        add(fields, "Secure Boot certificates", now.secureBoot2023() == wish.secureBoot2023());
+                current.cloudInit().equals(requested.cloudInit())
+                        && current.cloudNetwork().equals(requested.cloudNetwork()));
+        addUnlessEqual(fields, "Secure Boot certificates", current.secureBoot2023() == requested.secureBoot2023());
         if (fields.isEmpty()
-                && !now.equals(
-                        wish.withUnseenOf(now)
-                                .withPlacement(now.placement())
-                                .withCdroms(now.cdroms())
-                                .withBootOrder(now.bootOrder())
-                                .withDisks(now.disks()))) {
+                && !current.equals(
+                        requested.withManagementSettingsOf(current)
+                                .withPlacement(current.placement())
+                                .withCdroms(current.cdroms())
+                                .withBootOrder(current.bootOrder())
+                                .withDisks(current.disks()))) {
             fields.add("specification");
         }
         return fields;
     }
 
-    private static List<String> drives(VmSpec spec) {
+    private static List<String> driveNames(VmSpec spec) {
         return spec.cdroms().stream().map(CdromSpec::name).toList();
     }
 
-    private static void add(List<String> fields, String name, boolean same) {
-        if (!same) {
+    private static void addUnlessEqual(List<String> fields, String name, boolean isEqual) {
+        if (!isEqual) {
             fields.add(name);
         }
     }
 
-    private static Decision<VmEvent, VmAction> conflict(String why) {
-        return new Rejected<>(Reason.CONFLICT, why);
+    private static Decision<VmEvent, VmAction> conflict(String message) {
+        return new Rejected<>(Reason.CONFLICT, message);
     }
 }

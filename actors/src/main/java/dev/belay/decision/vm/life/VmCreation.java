@@ -3,13 +3,13 @@ package dev.belay.decision.vm.life;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
-import dev.belay.decision.Remains;
+import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.DiskChange;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState.Absent;
-import dev.belay.model.Desired;
+import dev.belay.model.DesiredState;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.ServerName;
@@ -23,82 +23,82 @@ import java.util.stream.Collectors;
 final class VmCreation {
     private VmCreation() {}
 
-    static Decision<VmEvent, VmAction> create(Absent state, Context now, VmInput.Create wish) {
-        return VmLevels.refusal(wish.spec(), wish.spec().level())
-                .<Decision<VmEvent, VmAction>>map(refusal -> refusal)
+    static Decision<VmEvent, VmAction> create(Absent state, VmDecisionContext context, VmInput.Create request) {
+        return VmLevels.validate(request.spec(), request.spec().level())
+                .<Decision<VmEvent, VmAction>>map(rejection -> rejection)
                 .orElseGet(
-                        () -> begin(created(state, now, wish.spec(), wish.start()), wish.start()));
+                        () -> startIfRequested(builderWithNewVm(state, context, request.spec(), request.start()), request.start()));
     }
 
     static Decision<VmEvent, VmAction> create(
-            Absent state, Context now, VmInput.CreateWithDisks wish) {
-        var spec = wish.spec();
-        var level = VmLevels.refusal(spec, spec.level());
-        if (level.isPresent()) {
-            return level.get();
+            Absent state, VmDecisionContext context, VmInput.CreateWithDisks request) {
+        var spec = request.spec();
+        var levelRejection = VmLevels.validate(spec, spec.level());
+        if (levelRejection.isPresent()) {
+            return levelRejection.get();
         }
-        var whose = wish.left().vm();
-        var from = Optional.of(whose).filter(name -> !name.equals(spec.name()));
-        var all =
-                wish.left().remains().stream()
-                        .filter(remains -> !remains.taken())
-                        .filter(remains -> from.isPresent() || state.remains().contains(remains))
+        var previousOwner = request.available().vm();
+        var previousNameIfDifferent = Optional.of(previousOwner).filter(name -> !name.equals(spec.name()));
+        var candidates =
+                request.available().orphanedDisks().stream()
+                        .filter(orphaned -> !orphaned.detached())
+                        .filter(orphaned -> previousNameIfDifferent.isPresent() || state.orphanedDisks().contains(orphaned))
                         .toList();
-        var meant =
-                all.stream()
-                        .filter(one -> wish.of().map(one.last()::equals).orElse(all.size() == 1))
+        var selected =
+                candidates.stream()
+                        .filter(candidate -> request.ownerEpoch().map(candidate.lastEpoch()::equals).orElse(candidates.size() == 1))
                         .findFirst();
-        if (meant.isEmpty()) {
-            return refused(unknown(whose, wish.of(), all));
+        if (selected.isEmpty()) {
+            return reject(noMatchMessage(previousOwner, request.ownerEpoch(), candidates));
         }
-        var old = names(meant.get().disks());
-        if (spec.mirroredDisks().stream()
-                .noneMatch(k -> old.contains(spec.disks().get(k).name()))) {
-            return refused(
+        var oldDiskNames = names(selected.get().disks());
+        if (spec.mirroredDiskIndexes().stream()
+                .noneMatch(i -> oldDiskNames.contains(spec.disks().get(i).name()))) {
+            return reject(
                     "The previous VM '%s' had the mirrored disks %s, but the specification lists none of them"
-                            .formatted(whose, String.join(", ", old)));
+                            .formatted(previousOwner, String.join(", ", oldDiskNames)));
         }
-        var steps = created(state, now, spec, wish.start());
-        var refusal =
-                DiskChange.refusal(DiskChange.withDisksOf(steps.vm(), meant.get(), from), spec);
-        return refusal.isPresent()
-                ? refused(refusal.get())
-                : begin(
-                        steps.add(new VmEvent.DisksInherited(now.at(), meant.get(), from)),
-                        wish.start());
+        var builder = builderWithNewVm(state, context, spec, request.start());
+        var rejection =
+                DiskChange.validate(DiskChange.withDisksOf(builder.vm(), selected.get(), previousNameIfDifferent), spec);
+        return rejection.isPresent()
+                ? reject(rejection.get())
+                : startIfRequested(
+                        builder.add(new VmEvent.DisksInherited(context.at(), selected.get(), previousNameIfDifferent)),
+                        request.start());
     }
 
-    private static VmSteps created(Absent state, Context now, VmSpec spec, boolean start) {
-        return new VmSteps(now, state)
+    private static VmDecisionBuilder builderWithNewVm(Absent state, VmDecisionContext context, VmSpec spec, boolean start) {
+        return new VmDecisionBuilder(context, state)
                 .add(
                         new VmEvent.VmCreated(
-                                now.at(), spec, start ? Desired.RUNNING : Desired.STOPPED));
+                                context.at(), spec, start ? DesiredState.RUNNING : DesiredState.STOPPED));
     }
 
-    private static Decision<VmEvent, VmAction> begin(VmSteps steps, boolean start) {
-        return (start ? VmPlacement.pursue(steps, List.of()) : steps).accepted();
+    private static Decision<VmEvent, VmAction> startIfRequested(VmDecisionBuilder builder, boolean start) {
+        return (start ? VmPlacement.advance(builder, List.of()) : builder).build();
     }
 
-    private static String unknown(VmName vm, Optional<Epoch> of, List<Remains> all) {
-        if (all.isEmpty()) {
+    private static String noMatchMessage(VmName vm, Optional<Epoch> ownerEpoch, List<OrphanedDisks> candidates) {
+        if (candidates.isEmpty()) {
             return "No orphaned disks from a previous VM '%s' were found. Create the VM without old disks"
                     .formatted(vm);
         }
         return "%s previous VMs named '%s' left orphaned disks. Select one, for example with --with-old-disks=%s: %s"
                 .formatted(
-                        of.map(epoch -> "No match for " + epoch + ". These").orElse("Several"),
+                        ownerEpoch.map(epoch -> "No match for " + epoch + ". These").orElse("Several"),
                         vm,
-                        all.getFirst().last(),
-                        all.stream().map(VmCreation::words).collect(Collectors.joining("; ")));
+                        candidates.getFirst().lastEpoch(),
+                        candidates.stream().map(VmCreation::describe).collect(Collectors.joining("; ")));
     }
 
     /** Tells whose the disks are, which they are, and where. */
-    private static String words(Remains remains) {
+    private static String describe(OrphanedDisks orphaned) {
         return "%s (%s on %s)"
                 .formatted(
-                        remains.last(),
-                        String.join(", ", names(remains.disks())),
-                        remains.newest().stream()
+                        orphaned.lastEpoch(),
+                        String.join(", ", names(orphaned.disks())),
+                        orphaned.upToDateServers().stream()
                                 .map(ServerName::value)
                                 .collect(Collectors.joining(" and ")));
     }
@@ -107,7 +107,7 @@ final class VmCreation {
         return disks.stream().map(DiskSpec::name).toList();
     }
 
-    private static Decision<VmEvent, VmAction> refused(String why) {
-        return new Rejected<>(Reason.UNSUPPORTED, why);
+    private static Decision<VmEvent, VmAction> reject(String message) {
+        return new Rejected<>(Reason.UNSUPPORTED, message);
     }
 }

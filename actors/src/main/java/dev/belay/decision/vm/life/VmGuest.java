@@ -3,10 +3,10 @@ package dev.belay.decision.vm.life;
 import dev.belay.decision.Decision;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.vm.state.Rights;
-import dev.belay.decision.vm.state.Vm.Trouble;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.Vm.Problem;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmHistory;
+import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.model.OnPowerOff;
@@ -21,43 +21,43 @@ final class VmGuest {
     /**
      * A shutdown from inside the guest counts as the user's wish if the VM's specification says so.
      */
-    static VmSteps switchedOff(VmSteps steps, RunRight right) {
-        return steps.vm().isWanted() && steps.vm().spec().shutdown().onPowerOff() == OnPowerOff.STOP
-                ? steps.add(new VmEvent.GuestSwitchedOff(steps.now().at(), right))
-                : steps;
+    static VmDecisionBuilder applyPowerOffPolicy(VmDecisionBuilder builder, RunRight runRight) {
+        return builder.vm().shouldRun() && builder.vm().spec().shutdown().onPowerOff() == OnPowerOff.STOP
+                ? builder.add(new VmEvent.GuestPoweredOff(builder.context().at(), runRight))
+                : builder;
     }
 
     /** The guest has switched itself off, but its QEMU is still there, and is ended, too. */
-    static VmSteps end(VmSteps steps, RunRight right) {
-        return switchedOff(steps, right)
+    static VmDecisionBuilder terminateAfterPowerOff(VmDecisionBuilder builder, RunRight runRight) {
+        return applyPowerOffPolicy(builder, runRight)
                 .add(
                         new VmEvent.StopBegan(
-                                steps.now().at(), right, true, false, VmHistory.SWITCHED_OFF))
-                .act(new VmAction.StopReplica(right, true));
+                                builder.context().at(), runRight, true, false, VmEventHandler.POWERED_OFF_REASON))
+                .addAction(new VmAction.StopReplica(runRight, true));
     }
 
-    static Decision<VmEvent, VmAction> seen(Present s, Context now, VmInput.TroubleSeen seen) {
-        var known = s.vm().trouble().map(Trouble::what);
-        if (Rights.isNotKnownToRun(s)
-                || !Rights.right(s).equals(Optional.of(seen.right()))
-                || known.equals(seen.what())) {
-            return VmSteps.ignored("already known or resolved");
+    static Decision<VmEvent, VmAction> onHealthReported(Present state, VmDecisionContext context, VmInput.GuestHealthReported report) {
+        var recordedProblem = state.vm().problem().map(Problem::description);
+        if (RunRights.isDownOrFailingOver(state)
+                || !RunRights.current(state).equals(Optional.of(report.runRight()))
+                || recordedProblem.equals(report.problem())) {
+            return VmDecisionBuilder.ignored("already known or resolved");
         }
-        return new VmSteps(now, s)
+        return new VmDecisionBuilder(context, state)
                 .add(
-                        seen.what()
-                                .<VmEvent>map(what ->
-                                        new VmEvent.TroubleBegan(now.at(), seen.right(), what))
-                                .orElseGet(() -> new VmEvent.TroubleEnded(now.at(), seen.right())))
-                .accepted();
+                        report.problem()
+                                .<VmEvent>map(description ->
+                                        new VmEvent.ProblemBegan(context.at(), report.runRight(), description))
+                                .orElseGet(() -> new VmEvent.ProblemEnded(context.at(), report.runRight())))
+                .build();
     }
 
     /** Asks whether the guest is well again, as long as it is not. */
-    static List<VmAction> pending(Present s) {
-        return s.vm().trouble().isPresent()
-                        && !Rights.isNotKnownToRun(s)
-                        && !(s instanceof Stopping)
-                ? Rights.right(s).<VmAction>map(VmAction.AskTrouble::new).stream().toList()
+    static List<VmAction> pendingActions(Present state) {
+        return state.vm().problem().isPresent()
+                        && !RunRights.isDownOrFailingOver(state)
+                        && !(state instanceof Stopping)
+                ? RunRights.current(state).<VmAction>map(VmAction.CheckGuestHealth::new).stream().toList()
                 : List.of();
     }
 }

@@ -3,10 +3,10 @@ package dev.belay.decision.vm.life;
 import dev.belay.decision.Decision;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.vm.fit.Candidates;
-import dev.belay.decision.vm.fit.Emptying;
-import dev.belay.decision.vm.fit.PairFit;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.fit.ServerEligibility;
+import dev.belay.decision.vm.fit.EvacuationPolicy;
+import dev.belay.decision.vm.fit.PairEligibility;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
@@ -18,7 +18,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A VM on one server of whose mirrored disks another one keeps a copy. {@link VmPair} tells how it
+ * A VM on one server of whose mirrored disks another one keeps a copy. {@link VmPairing} tells how it
  * comes to that, {@link BorrowedDisks} what becomes of it when its own disks fail.
  *
  * <pre>
@@ -35,85 +35,85 @@ import java.util.Optional;
 final class VmMirror {
     private VmMirror() {}
 
-    static VmSteps reached(VmSteps steps, RunRight primary, RunRight holder) {
-        return steps.add(new VmEvent.MirrorReached(steps.now().at(), primary, holder))
-                .act(settle(holder));
+    static VmDecisionBuilder onMirrorSynced(VmDecisionBuilder builder, RunRight primary, RunRight mirror) {
+        return builder.add(new VmEvent.MirrorReached(builder.context().at(), primary, mirror))
+                .addAction(scheduleStabilized(mirror));
     }
 
-    private static VmAction settle(RunRight holder) {
-        return new VmAction.SettleAfter(VmRecovery.SETTLED, holder.epoch());
+    private static VmAction scheduleStabilized(RunRight mirror) {
+        return new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, mirror.epoch());
     }
 
     /** What an input means for the mirror; empty if it means nothing for it, or there is none. */
     static Optional<Decision<VmEvent, VmAction>> whenMirrored(
-            Running s, Context now, VmInput input) {
-        return s.vm().lender().isPresent()
-                ? BorrowedDisks.whenRunning(s, s.vm().lender().get(), now, input)
-                : s.vm().mirror().flatMap(holder -> whenMirrored(s, holder, now, input));
+            Running state, VmDecisionContext context, VmInput input) {
+        return state.vm().diskLender().isPresent()
+                ? BorrowedDisks.whenRunning(state, state.vm().diskLender().get(), context, input)
+                : state.vm().mirror().flatMap(mirror -> whenMirrored(state, mirror, context, input));
     }
 
     private static Optional<Decision<VmEvent, VmAction>> whenMirrored(
-            Running s, RunRight holder, Context now, VmInput input) {
-        var steps = new VmSteps(now, s);
-        var sick =
-                input instanceof VmInput.Tick || input instanceof VmInput.BackOffOver
-                        ? BorrowedDisks.leaveEarly(
-                                steps, s, holder, input instanceof VmInput.BackOffOver)
+            Running state, RunRight mirror, VmDecisionContext context, VmInput input) {
+        var builder = new VmDecisionBuilder(context, state);
+        var preemptiveMigration =
+                input instanceof VmInput.Tick || input instanceof VmInput.BackOffElapsed
+                        ? BorrowedDisks.tryLeaveUnhealthyServer(
+                                builder, state, mirror, input instanceof VmInput.BackOffElapsed)
                         : Optional.<Decision<VmEvent, VmAction>>empty();
-        return sick.isPresent() ? sick : whenMirrored(steps, s, holder, input);
+        return preemptiveMigration.isPresent() ? preemptiveMigration : whenMirrored(builder, state, mirror, input);
     }
 
     private static Optional<Decision<VmEvent, VmAction>> whenMirrored(
-            VmSteps steps, Running s, RunRight holder, VmInput input) {
-        var now = steps.now();
+            VmDecisionBuilder builder, Running state, RunRight mirror, VmInput input) {
+        var context = builder.context();
         return switch (input) {
-            case VmInput.PartnerLost(var claimant, var partner, var why)
-                    when claimant.equals(s.right()) && partner.equals(holder) ->
+            case VmInput.PeerLost(var claimant, var peer, var reason)
+                    when claimant.equals(state.runRight()) && peer.equals(mirror) ->
                     // The journal would refuse it for a lost server, whose entity tells the loss.
                     Optional.of(
-                            Candidates.mayBeGranted(now.view(), claimant)
-                                    ? drop(steps, s.right(), why).accepted()
-                                    : VmSteps.ignored("its server is down or suspect"));
-            case VmInput.PartnerLost(var claimant, _, _) when claimant.equals(holder) ->
+                            ServerEligibility.canReceiveRunRight(context.view(), claimant)
+                                    ? dropMirror(builder, state.runRight(), reason).build()
+                                    : VmDecisionBuilder.ignored("its server is down or suspect"));
+            case VmInput.PeerLost(var claimant, _, _) when claimant.equals(mirror) ->
                     Optional.of(
-                            VmSteps.ignored(
+                            VmDecisionBuilder.ignored(
                                     "a mirror cannot take over; only the primary may report a lost partner"));
-            case VmInput.DiskFailed(var right, var disk, var why)
-                    when right.equals(s.right()) && PairFit.isMirrorEnough(s.vm()) ->
-                    BorrowedDisks.leaveOwn(
-                            steps, s.right(), holder, "disk %s failed: %s".formatted(disk, why));
+            case VmInput.DiskFailed(var runRight, var disk, var reason)
+                    when runRight.equals(state.runRight()) && PairEligibility.areAllDisksMirrored(state.vm()) ->
+                    BorrowedDisks.tryBorrow(
+                            builder, state.runRight(), mirror, "disk %s failed: %s".formatted(disk, reason));
             // The guest waits, and may go on when its disk answers again: no reason to reboot.
-            case VmInput.DiskSilent(var right, var why) when right.equals(s.right()) ->
+            case VmInput.DiskStalled(var runRight, var reason) when runRight.equals(state.runRight()) ->
                     Optional.of(
-                            Optional.of(s.vm())
-                                    .filter(PairFit::isMirrorEnough)
+                            Optional.of(state.vm())
+                                    .filter(PairEligibility::areAllDisksMirrored)
                                     .filter(_ ->
-                                            Emptying.sickDisk(holder.server(), now.view())
+                                            EvacuationPolicy.unhealthyDisk(mirror.server(), context.view())
                                                     .isEmpty())
-                                    .flatMap(_ -> BorrowedDisks.leaveOwn(steps, right, holder, why))
-                                    .orElseGet(() -> VmSteps.ignored("no usable mirror")));
-            case VmInput.PairRaised(var primary, var secondary, _)
-                    when primary.equals(s.right()) && secondary.equals(holder) ->
-                    Optional.of(VmSteps.ignored("mirror already recorded"));
-            case VmInput.Settled(var epoch)
-                    when epoch.equals(holder.epoch()) && s.vm().pursuit().failures() > 0 ->
+                                    .flatMap(_ -> BorrowedDisks.tryBorrow(builder, runRight, mirror, reason))
+                                    .orElseGet(() -> VmDecisionBuilder.ignored("no usable mirror")));
+            case VmInput.SyncCompleted(var primary, var secondary, _)
+                    when primary.equals(state.runRight()) && secondary.equals(mirror) ->
+                    Optional.of(VmDecisionBuilder.ignored("mirror already recorded"));
+            case VmInput.Stabilized(var epoch)
+                    when epoch.equals(mirror.epoch()) && state.vm().secondarySearch().failures() > 0 ->
                     // A mirror does not mend what kept the VM from leaving this server.
                     Optional.of(
-                            Emptying.leaves(s.vm(), s.right().server(), now.view())
-                                    ? VmSteps.tell(settle(holder))
-                                    : steps.add(new VmEvent.VmSettled(now.at(), epoch)).accepted());
-            case VmInput.Tick _ when DiskJobs.holdBack(steps) -> Optional.empty();
-            case VmInput.Tick _ when s.vm().isGrowing() ->
-                    Optional.of(leave(steps, s, "a disk is being resized").accepted());
-            case VmInput.Tick _ when now.view().isEmptied(holder.server()) ->
-                    Optional.of(leave(steps, s, Emptying.why(holder)).accepted());
-            case VmInput.Tick _ when Emptying.passes(s.vm(), s.right(), now.view()) ->
+                            EvacuationPolicy.shouldLeave(state.vm(), state.runRight().server(), context.view())
+                                    ? VmDecisionBuilder.actionOnly(scheduleStabilized(mirror))
+                                    : builder.add(new VmEvent.VmStabilized(context.at(), epoch)).build());
+            case VmInput.Tick _ when DiskJobs.mustDeferChanges(builder) -> Optional.empty();
+            case VmInput.Tick _ when state.vm().isGrowing() ->
+                    Optional.of(dropMirrorIfSafe(builder, state, "a disk is being resized").build());
+            case VmInput.Tick _ when context.view().isInMaintenance(mirror.server()) ->
+                    Optional.of(dropMirrorIfSafe(builder, state, EvacuationPolicy.departureReason(mirror)).build());
+            case VmInput.Tick _ when EvacuationPolicy.isReadyToMigrate(state.vm(), state.runRight(), context.view()) ->
                     Optional.of(
-                            leave(steps, s, Emptying.why(s.vm(), s.right(), now.view()))
-                                    .accepted());
-            case VmInput.Tick _ when s.vm().wantsPair() ->
-                    Optional.of(insteadOfMirror(steps, s).accepted());
-            default -> VmSolo.trouble(input, holder).map(why -> leave(steps, s, why).accepted());
+                            dropMirrorIfSafe(builder, state, EvacuationPolicy.departureReason(state.vm(), state.runRight(), context.view()))
+                                    .build());
+            case VmInput.Tick _ when state.vm().needsLockstep() ->
+                    Optional.of(replaceWithLockstep(builder, state).build());
+            default -> VmSolo.failureReason(input, mirror).map(reason -> dropMirrorIfSafe(builder, state, reason).build());
         };
     }
 
@@ -122,77 +122,77 @@ final class VmMirror {
      * lost in a moment, and the copy, which has all that was acknowledged, would be outdated for
      * nothing. Whatever speaks against the mirror is heard or seen again.
      */
-    static VmSteps leave(VmSteps steps, Running s, String why) {
+    static VmDecisionBuilder dropMirrorIfSafe(VmDecisionBuilder builder, Running state, String reason) {
         // The last copy is never outdated.
-        return Candidates.canWin(steps.now().view(), s.right()) && s.vm().lender().isEmpty()
-                ? drop(steps, s.right(), why)
-                : steps;
+        return ServerEligibility.canGoSolo(builder.context().view(), state.runRight()) && state.vm().diskLender().isEmpty()
+                ? dropMirror(builder, state.runRight(), reason)
+                : builder;
     }
 
     /**
      * A VM that is to run on two servers keeps its mirror until a server can take a second copy of
      * it, as that is better than nothing.
      */
-    static VmSteps insteadOfMirror(VmSteps steps, Running s) {
-        if (PairFit.mayTake(steps.vm(), PairPurpose.LOCKSTEP, s.right(), steps.now().view())) {
-            return leave(steps, s, "replacing the mirror with a lockstep secondary");
+    static VmDecisionBuilder replaceWithLockstep(VmDecisionBuilder builder, Running state) {
+        if (PairEligibility.hasCandidate(builder.vm(), PairPurpose.LOCKSTEP, state.runRight(), builder.context().view())) {
+            return dropMirrorIfSafe(builder, state, "replacing the mirror with a lockstep secondary");
         }
-        var asked = Candidates.asked(steps.vm().pursuit().refusals());
-        SecondServer.refused(steps, PairPurpose.LOCKSTEP, s.right(), asked);
-        return steps;
+        var priorRefusals = ServerEligibility.reportedRefusals(builder.vm().secondarySearch().refusals());
+        SecondServerSearch.recordRefusals(builder, PairPurpose.LOCKSTEP, state.runRight(), priorRefusals);
+        return builder;
     }
 
     /** The guest goes on without the mirror, which is outdated from here on. */
-    private static VmSteps drop(VmSteps steps, RunRight primary, String why) {
-        return steps.vm()
+    private static VmDecisionBuilder dropMirror(VmDecisionBuilder builder, RunRight primary, String reason) {
+        return builder.vm()
                 .mirror()
-                .map(holder ->
-                        steps.add(new VmEvent.SoloGranted(steps.now().at(), primary, holder, why))
-                                .act(new VmAction.GoSolo(primary, holder))
-                                .act(new VmAction.StopReplica(holder, true)))
-                .orElse(steps);
+                .map(mirror ->
+                        builder.add(new VmEvent.SoloGranted(builder.context().at(), primary, mirror, reason))
+                                .addAction(new VmAction.GoSolo(primary, mirror))
+                                .addAction(new VmAction.StopReplica(mirror, true)))
+                .orElse(builder);
     }
 
     /** What keeps the copy may end while the VM still waits for the proof about its own server. */
     static Optional<Decision<VmEvent, VmAction>> whenFailingOver(
-            VmState.FailingOver s, Context now, VmInput input) {
-        return s.vm().mirror()
-                .filter(holder -> Rights.isEndedOrLost(input, holder))
-                .map(holder ->
-                        new VmSteps(now, s)
+            VmState.FailingOver state, VmDecisionContext context, VmInput input) {
+        return state.vm().mirror()
+                .filter(mirror -> RunRights.isTerminatedOrLost(input, mirror))
+                .map(mirror ->
+                        new VmDecisionBuilder(context, state)
                                 .add(
                                         new VmEvent.MirrorEnded(
-                                                now.at(),
-                                                s.lost(),
-                                                holder,
+                                                context.at(),
+                                                state.lostReplica(),
+                                                mirror,
                                                 "the mirror has stopped"))
-                                .act(new VmAction.Release(holder.server(), holder.epoch()))
-                                .accepted());
+                                .addAction(new VmAction.Release(mirror.server(), mirror.epoch()))
+                                .build());
     }
 
     /**
      * What keeps the copy is told to end until it has. Otherwise it would be left behind when the
      * VM starts elsewhere, or not again.
      */
-    static List<VmAction> pendingEnd(Vm vm) {
+    static List<VmAction> pendingStopActions(Vm vm) {
         return vm.mirror()
-                .map(holder ->
-                        List.of(new VmAction.StopReplica(holder, true), Actions.standing(holder)))
+                .map(mirror ->
+                        List.of(new VmAction.StopReplica(mirror, true), VmActions.checkIncarnation(mirror)))
                 .orElse(List.of());
     }
 
-    static List<VmAction> pending(Vm vm) {
+    static List<VmAction> pendingActions(Vm vm) {
         var actions = new ArrayList<VmAction>();
         vm.mirror()
-                .ifPresent(holder -> {
-                    actions.add(Actions.confirm(vm, holder));
-                    actions.add(Actions.standing(holder));
-                    actions.add(Actions.keep(holder, 0));
-                    if (vm.pursuit().failures() > 0) {
-                        actions.add(settle(holder));
+                .ifPresent(mirror -> {
+                    actions.add(VmActions.checkRunning(vm, mirror));
+                    actions.add(VmActions.checkIncarnation(mirror));
+                    actions.add(VmActions.reserve(mirror, 0));
+                    if (vm.secondarySearch().failures() > 0) {
+                        actions.add(scheduleStabilized(mirror));
                     }
-                    if (!Candidates.asked(vm.pursuit().refusals()).isEmpty()) {
-                        actions.add(SecondServer.wake(vm));
+                    if (!ServerEligibility.reportedRefusals(vm.secondarySearch().refusals()).isEmpty()) {
+                        actions.add(SecondServerSearch.scheduleRetry(vm));
                     }
                 });
         return actions;

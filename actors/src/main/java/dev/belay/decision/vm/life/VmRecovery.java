@@ -4,21 +4,21 @@ import dev.belay.decision.Decision;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.Failover;
 import dev.belay.decision.Failover.Step;
-import dev.belay.decision.Proof;
+import dev.belay.decision.FencingProof;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.decision.VmInput.Timing;
-import dev.belay.decision.vm.fit.Candidates;
-import dev.belay.decision.vm.fit.Emptying;
-import dev.belay.decision.vm.state.Refusal;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.fit.ServerEligibility;
+import dev.belay.decision.vm.fit.EvacuationPolicy;
+import dev.belay.decision.vm.state.PlacementRefusal;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmHistory;
+import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState.BackingOff;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Stopping;
-import dev.belay.model.Desired;
+import dev.belay.model.DesiredState;
 import dev.belay.model.RunRight;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -27,46 +27,46 @@ import java.util.List;
 /** Decides what happens when a VM instance starts, fails or loses its server. */
 public final class VmRecovery {
     /** Consecutive failures allowed on one server before trying another. */
-    public static final int TRIES_HERE = 3;
+    public static final int MAX_FAILURES_PER_SERVER = 3;
 
     /** How long an instance must run before its failure count is reset. */
-    static final Duration SETTLED = Duration.ofSeconds(60);
+    static final Duration STABLE_RUN_TIME = Duration.ofSeconds(60);
 
     private VmRecovery() {}
 
     /** Input handling shared by all states in which the VM may be running. */
-    static Decision<VmEvent, VmAction> whileRightIsOut(
-            Present s, RunRight right, Context now, VmInput input) {
+    static Decision<VmEvent, VmAction> handleServerLoss(
+            Present state, RunRight runRight, VmDecisionContext context, VmInput input) {
         return switch (input) {
             case VmInput.ServerLost(var server, var incarnation, var evidence)
-                    when Rights.isAt(right, server, incarnation) ->
-                    lost(new VmSteps(now, s), right, evidence).accepted();
-            case VmInput.FenceProved proved when Rights.proves(proved, right) -> {
-                var lost = lost(new VmSteps(now, s), right, List.of());
-                yield (Rights.mayLiveOn(s.vm(), proved.proof())
-                                ? lost
-                                : proved(lost, right, proved.proof()))
-                        .accepted();
+                    when RunRights.isHeldBy(runRight, server, incarnation) ->
+                    onServerLost(new VmDecisionBuilder(context, state), runRight, evidence).build();
+            case VmInput.FenceProved fenceProved when RunRights.proofCovers(fenceProved, runRight) -> {
+                var builder = onServerLost(new VmDecisionBuilder(context, state), runRight, List.of());
+                yield (RunRights.mayOutliveLease(state.vm(), fenceProved.proof())
+                                ? builder
+                                : onFenceProved(builder, runRight, fenceProved.proof()))
+                        .build();
             }
-            default -> VmSteps.ignoredNews("tracking " + right, input);
+            default -> VmDecisionBuilder.ignoredInput("tracking " + runRight, input);
         };
     }
 
-    static VmSteps started(VmSteps steps, RunRight right, String detail, List<Timing> timings) {
-        var now = steps.now();
-        timed(steps, right, timings);
-        steps.step("VM running on %s (%s)".formatted(right.server(), detail))
-                .add(new VmEvent.VmStarted(now.at(), right, detail));
-        steps.vm()
+    static VmDecisionBuilder onStarted(VmDecisionBuilder builder, RunRight runRight, String detail, List<Timing> timings) {
+        var context = builder.context();
+        recordTimings(builder, runRight, timings);
+        builder.addReportStep("VM running on %s (%s)".formatted(runRight.server(), detail))
+                .add(new VmEvent.VmStarted(context.at(), runRight, detail));
+        builder.vm()
                 .failover()
                 .ifPresent(failover ->
-                        steps.add(
+                        builder.add(
                                 new VmEvent.FailoverEnded(
-                                        now.at(), failover.ended(right.server(), now.at()))));
-        if (steps.vm().failures() > 0) {
-            steps.act(new VmAction.SettleAfter(SETTLED, right.epoch()));
+                                        context.at(), failover.completedOn(runRight.server(), context.at()))));
+        if (builder.vm().failures() > 0) {
+            builder.addAction(new VmAction.ScheduleStabilized(STABLE_RUN_TIME, runRight.epoch()));
         }
-        return SecondServer.pursue(steps);
+        return SecondServerSearch.advance(builder);
     }
 
     /**
@@ -74,222 +74,222 @@ public final class VmRecovery {
      * server's steps ran sequentially, so their timestamps are calculated backward from the arrival
      * of its report.
      */
-    static VmSteps timed(VmSteps steps, RunRight right, List<Timing> timings) {
-        var at = steps.now().at().minusMillis(timings.stream().mapToLong(Timing::tookMs).sum());
-        var done = new ArrayList<>(steps.now().measured());
+    static VmDecisionBuilder recordTimings(VmDecisionBuilder builder, RunRight runRight, List<Timing> timings) {
+        var at = builder.context().at().minusMillis(timings.stream().mapToLong(Timing::tookMs).sum());
+        var reportSteps = new ArrayList<>(builder.context().timedSteps());
         for (var timing : timings) {
             at = at.plusMillis(timing.tookMs());
-            done.add(new Step(at, right.server().value(), timing.what(), timing.tookMs()));
+            reportSteps.add(new Step(at, runRight.server().value(), timing.step(), timing.tookMs()));
         }
-        return steps.steps(done);
+        return builder.addReportSteps(reportSteps);
     }
 
-    static VmSteps startFailed(VmSteps steps, VmInput.ReplicaStartFailed failure) {
-        var right = failure.right();
-        var why = failure.why();
-        steps.step("failed to start on " + right.server() + ": " + why)
-                .add(end(steps, right, why, true, failure.neverRan()));
+    static VmDecisionBuilder onStartFailed(VmDecisionBuilder builder, VmInput.ReplicaStartFailed failure) {
+        var runRight = failure.runRight();
+        var reason = failure.reason();
+        builder.addReportStep("failed to start on " + runRight.server() + ": " + reason)
+                .add(terminationEvent(builder, runRight, reason, true, failure.neverRan()));
         // Back off eventually, or a VM that fails on every server would retry in a tight loop.
-        return failure.elsewhere() && steps.vm().failures() <= TRIES_HERE
-                ? leave(steps, right, why)
-                : pause(steps, right);
+        return failure.retryElsewhere() && builder.vm().failures() <= MAX_FAILURES_PER_SERVER
+                ? placeElsewhere(builder, runRight, reason)
+                : backOff(builder, runRight);
     }
 
-    private static VmEvent end(
-            VmSteps steps, RunRight right, String why, boolean failed, boolean neverRan) {
-        var at = steps.now().at();
+    private static VmEvent terminationEvent(
+            VmDecisionBuilder builder, RunRight runRight, String reason, boolean failed, boolean neverRan) {
+        var at = builder.context().at();
         return neverRan
-                ? new VmEvent.StartFailed(at, right, why, failed)
-                : new VmEvent.ReplicaEnded(at, right, why, failed);
+                ? new VmEvent.StartFailed(at, runRight, reason, failed)
+                : new VmEvent.ReplicaEnded(at, runRight, reason, failed);
     }
 
     /** Handles an exit reported by the instance's own server, so no fencing is needed. */
-    static VmSteps died(VmSteps steps, RunRight right, Cause cause, String detail) {
-        var now = steps.now();
+    static VmDecisionBuilder onReplicaExited(VmDecisionBuilder builder, RunRight runRight, Cause cause, String detail) {
+        var context = builder.context();
         if (cause == Cause.POWERED_OFF) {
-            VmGuest.switchedOff(steps, right);
-        } else if (steps.vm().isWanted()) {
-            begin(steps, right, describe(cause, detail), false);
-            steps.steps(
+            VmGuest.applyPowerOffPolicy(builder, runRight);
+        } else if (builder.vm().shouldRun()) {
+            beginFailover(builder, runRight, describe(cause, detail), false);
+            builder.addReportSteps(
                     List.of(
                             new Step(
-                                    now.at(),
-                                    right.server().value(),
+                                    context.at(),
+                                    runRight.server().value(),
                                     describe(cause, detail),
                                     -1)));
         }
-        steps.add(
+        builder.add(
                 new VmEvent.ReplicaEnded(
-                        now.at(),
-                        right,
+                        context.at(),
+                        runRight,
                         describe(cause, detail),
-                        isFailure(cause, steps.vm().isWanted())));
-        endMirror(steps, right, "the VM has stopped");
-        if (steps.vm().desired() == Desired.STOPPED || steps.vm().deleting()) {
-            return VmPlacement.rest(steps.act(new VmAction.Release(right.server(), right.epoch())));
+                        isFailure(cause, builder.vm().shouldRun())));
+        endMirror(builder, runRight, "the VM has stopped");
+        if (builder.vm().desired() == DesiredState.STOPPED || builder.vm().deleting()) {
+            return VmPlacement.finishStop(builder.addAction(new VmAction.Release(runRight.server(), runRight.epoch())));
         }
-        return steps.vm().failures() <= 1 ? here(steps, right) : pause(steps, right);
+        return builder.vm().failures() <= 1 ? restartInPlace(builder, runRight) : backOff(builder, runRight);
     }
 
     /** Kills an instance that is alive but unusable, so that the VM can restart. */
-    static VmSteps stopToRestart(VmSteps steps, RunRight right, String why, boolean elsewhere) {
-        var now = steps.now();
-        begin(steps, right, why, false);
-        return steps.steps(List.of(new Step(now.at(), right.server().value(), why, -1)))
-                .add(new VmEvent.StopBegan(now.at(), right, true, elsewhere, why))
-                .act(new VmAction.StopReplica(right, true));
+    static VmDecisionBuilder killForRestart(VmDecisionBuilder builder, RunRight runRight, String reason, boolean useOtherServer) {
+        var context = builder.context();
+        beginFailover(builder, runRight, reason, false);
+        return builder.addReportSteps(List.of(new Step(context.at(), runRight.server().value(), reason, -1)))
+                .add(new VmEvent.StopBegan(context.at(), runRight, true, useOtherServer, reason))
+                .addAction(new VmAction.StopReplica(runRight, true));
     }
 
     /** Shuts the guest down gracefully, so that the VM can restart on another server. */
-    static VmSteps restartElsewhere(VmSteps steps, RunRight right, String why) {
-        beginPlanned(steps, right, why);
-        return steps.add(new VmEvent.StopBegan(steps.now().at(), right, false, true, why))
-                .act(new VmAction.StopReplica(right, false));
+    static VmDecisionBuilder restartElsewhere(VmDecisionBuilder builder, RunRight runRight, String reason) {
+        beginPlannedFailover(builder, runRight, reason);
+        return builder.add(new VmEvent.StopBegan(builder.context().at(), runRight, false, true, reason))
+                .addAction(new VmAction.StopReplica(runRight, false));
     }
 
-    static VmSteps stopped(VmSteps steps, Stopping was, String detail, boolean neverRan) {
-        var right = was.right();
-        boolean unwanted = was.vm().desired() == Desired.STOPPED || was.vm().deleting();
+    static VmDecisionBuilder onStopped(VmDecisionBuilder builder, Stopping stopping, String detail, boolean neverRan) {
+        var runRight = stopping.runRight();
+        boolean shouldStayStopped = stopping.vm().desired() == DesiredState.STOPPED || stopping.vm().deleting();
         // Belay begins a failover before it stops a VM itself. Without one, this is a reboot.
-        boolean asked = was.elsewhere() ? !was.kill() : was.vm().failover().isEmpty();
-        steps.step("stopped on " + right.server())
-                .add(end(steps, right, detail, !unwanted && !asked, neverRan));
-        endMirror(steps, right, "the VM has stopped");
-        if (unwanted) {
-            return VmPlacement.rest(steps.act(new VmAction.Release(right.server(), right.epoch())));
+        boolean isPlannedRestart = stopping.restartElsewhere() ? !stopping.kill() : stopping.vm().failover().isEmpty();
+        builder.addReportStep("stopped on " + runRight.server())
+                .add(terminationEvent(builder, runRight, detail, !shouldStayStopped && !isPlannedRestart, neverRan));
+        endMirror(builder, runRight, "the VM has stopped");
+        if (shouldStayStopped) {
+            return VmPlacement.finishStop(builder.addAction(new VmAction.Release(runRight.server(), runRight.epoch())));
         }
-        if (asked) {
-            return here(steps, right);
+        if (isPlannedRestart) {
+            return restartInPlace(builder, runRight);
         }
-        if (was.elsewhere()) {
-            return leave(steps, right, "the VM's disk failed there");
+        if (stopping.restartElsewhere()) {
+            return placeElsewhere(builder, runRight, "the VM's disk failed there");
         }
-        return steps.vm().failures() <= 1 ? here(steps, right) : pause(steps, right);
+        return builder.vm().failures() <= 1 ? restartInPlace(builder, runRight) : backOff(builder, runRight);
     }
 
     /** The server's incarnation is fenced, but the VM may be running until that is confirmed. */
-    static VmSteps lost(VmSteps steps, RunRight right, List<Evidence> evidence) {
-        begin(steps, right, "server " + right.server() + " is down", true);
-        shutMirrorOut(steps);
-        steps.steps(
+    static VmDecisionBuilder onServerLost(VmDecisionBuilder builder, RunRight runRight, List<Evidence> evidence) {
+        beginFailover(builder, runRight, "server " + runRight.server() + " is down", true);
+        lockOutLostServerFromMirror(builder);
+        builder.addReportSteps(
                 evidence.stream()
-                        .map(seen -> new Step(seen.at(), seen.where(), seen.what(), -1))
+                        .map(observation -> new Step(observation.at(), observation.node(), observation.description(), -1))
                         .toList());
-        return steps.step(
+        return builder.addReportStep(
                         "fencing %s: it can no longer start VMs or renew its lease"
-                                .formatted(right.server()))
-                .act(new VmAction.AskStanding(right.server(), right.incarnation()));
+                                .formatted(runRight.server()))
+                .addAction(new VmAction.CheckIncarnation(runRight.server(), runRight.incarnation()));
     }
 
-    static VmSteps proved(VmSteps steps, RunRight right, Proof proof) {
-        steps.step("fencing of %s confirmed: %s".formatted(right.server(), proof.detail()))
-                .add(new VmEvent.LossProved(steps.now().at(), right, proof));
-        endMirror(steps, right, "the VM has stopped");
-        return VmPlacement.pursue(steps, List.of());
+    static VmDecisionBuilder onFenceProved(VmDecisionBuilder builder, RunRight runRight, FencingProof proof) {
+        builder.addReportStep("fencing of %s confirmed: %s".formatted(runRight.server(), proof.detail()))
+                .add(new VmEvent.LossProved(builder.context().at(), runRight, proof));
+        endMirror(builder, runRight, "the VM has stopped");
+        return VmPlacement.advance(builder, List.of());
     }
 
     /**
      * After a backoff, restarts the VM on the same server, or on another if it failed there too
      * often.
      */
-    static VmSteps again(VmSteps steps, BackingOff state) {
-        var last = state.last();
+    static VmDecisionBuilder retryAfterBackOff(VmDecisionBuilder builder, BackingOff state) {
+        var lastRunRight = state.lastRunRight();
         var refusal =
-                new Refusal(
-                        last.server(),
-                        "the VM failed there %d times in a row".formatted(steps.vm().failures()),
+                new PlacementRefusal(
+                        lastRunRight.server(),
+                        "the VM failed there %d times in a row".formatted(builder.vm().failures()),
                         true);
-        var view = steps.now().view();
-        boolean elsewhere =
-                steps.vm().failures() > TRIES_HERE
-                        && Candidates.best(steps.vm(), view, List.of(refusal))
-                                .filter(to -> Candidates.held(steps.vm(), view, to).isEmpty())
+        var view = builder.context().view();
+        boolean useOtherServer =
+                builder.vm().failures() > MAX_FAILURES_PER_SERVER
+                        && ServerEligibility.bestServer(builder.vm(), view, List.of(refusal))
+                                .filter(to -> ServerEligibility.disarmedRefusal(builder.vm(), view, to).isEmpty())
                                 .isPresent();
-        return elsewhere ? leave(steps, last, refusal.why()) : here(steps, last);
+        return useOtherServer ? placeElsewhere(builder, lastRunRight, refusal.reason()) : restartInPlace(builder, lastRunRight);
     }
 
     /**
      * Restarts the VM on the same server, unless the cluster log would reject the grant, or the
      * server is being evacuated and another has capacity.
      */
-    private static VmSteps here(VmSteps steps, RunRight last) {
-        boolean over =
-                steps.now()
+    private static VmDecisionBuilder restartInPlace(VmDecisionBuilder builder, RunRight lastRunRight) {
+        boolean isServerUnusable =
+                builder.context()
                         .view()
-                        .server(last.server())
-                        .filter(v ->
-                                !v.live()
-                                        || v.doubted()
-                                        || !v.incarnation().equals(last.incarnation()))
+                        .server(lastRunRight.server())
+                        .filter(server ->
+                                !server.live()
+                                        || server.suspect()
+                                        || !server.incarnation().equals(lastRunRight.incarnation()))
                         .isPresent();
-        if (over) {
-            return VmPlacement.pursue(steps, List.of());
+        if (isServerUnusable) {
+            return VmPlacement.advance(builder, List.of());
         }
-        if (!Candidates.hasNewest(steps.vm(), last.server())) {
-            return leave(steps, last, "the VM's disk failed there");
+        if (!ServerEligibility.hasUpToDateDisks(builder.vm(), lastRunRight.server())) {
+            return placeElsewhere(builder, lastRunRight, "the VM's disk failed there");
         }
-        var shunned = Emptying.shunned(steps.vm(), last, steps.now().view());
-        if (shunned.isPresent()) {
-            return leave(steps, last, shunned.get());
+        var reasonToLeave = EvacuationPolicy.reasonToRestartElsewhere(builder.vm(), lastRunRight, builder.context().view());
+        if (reasonToLeave.isPresent()) {
+            return placeElsewhere(builder, lastRunRight, reasonToLeave.get());
         }
         return VmPlacement.grant(
-                steps,
+                builder,
                 new RunRight(
-                        last.vm(), steps.vm().epoch().next(), last.server(), last.incarnation()));
+                        lastRunRight.vm(), builder.vm().epoch().next(), lastRunRight.server(), lastRunRight.incarnation()));
     }
 
-    private static VmSteps leave(VmSteps steps, RunRight last, String why) {
-        return VmPlacement.pursue(
-                steps.act(new VmAction.Release(last.server(), last.epoch())),
-                Candidates.plus(List.of(), last.server(), why));
+    private static VmDecisionBuilder placeElsewhere(VmDecisionBuilder builder, RunRight lastRunRight, String reason) {
+        return VmPlacement.advance(
+                builder.addAction(new VmAction.Release(lastRunRight.server(), lastRunRight.epoch())),
+                ServerEligibility.withRefusal(List.of(), lastRunRight.server(), reason));
     }
 
-    private static VmSteps pause(VmSteps steps, RunRight last) {
-        var pause =
+    private static VmDecisionBuilder backOff(VmDecisionBuilder builder, RunRight lastRunRight) {
+        var delay =
                 Duration.ofSeconds(
-                        Math.min(30, 1L << Math.min(5, Math.max(0, steps.vm().failures() - 2))));
-        return steps.step("waiting %d s before the next attempt".formatted(pause.toSeconds()))
-                .add(new VmEvent.BackOffBegan(steps.now().at(), last, pause))
-                .act(new VmAction.WakeAfter(pause, last.epoch()));
+                        Math.min(30, 1L << Math.min(5, Math.max(0, builder.vm().failures() - 2))));
+        return builder.addReportStep("waiting %d s before the next attempt".formatted(delay.toSeconds()))
+                .add(new VmEvent.BackOffBegan(builder.context().at(), lastRunRight, delay))
+                .addAction(new VmAction.ScheduleBackOffEnd(delay, lastRunRight.epoch()));
     }
 
     /** Opens a failover timeline, or continues the open one. */
-    static void begin(VmSteps steps, RunRight right, String cause, boolean fencing) {
-        var open = steps.vm().failover().filter(known -> !known.isPlanned());
-        if (open.isPresent() && !fencing) {
-            steps.step(cause);
+    static void beginFailover(VmDecisionBuilder builder, RunRight runRight, String cause, boolean fencing) {
+        var activeFailover = builder.vm().failover().filter(failover -> !failover.isPlanned());
+        if (activeFailover.isPresent() && !fencing) {
+            builder.addReportStep(cause);
             return;
         }
-        int number = open.map(Failover::number).orElse(steps.vm().failoverCount() + 1);
-        steps.add(new VmEvent.FailoverBegan(steps.now().at(), number, cause, right, fencing));
+        int number = activeFailover.map(Failover::number).orElse(builder.vm().failoverCount() + 1);
+        builder.add(new VmEvent.FailoverBegan(builder.context().at(), number, cause, runRight, fencing));
     }
 
-    /** Like {@link #begin}, for a planned move, which is not counted as a failover. */
-    static void beginPlanned(VmSteps steps, RunRight right, String why) {
-        if (steps.vm().failover().isPresent()) {
-            steps.step(why);
+    /** Like {@link #beginFailover}, for a planned move, which is not counted as a failover. */
+    static void beginPlannedFailover(VmDecisionBuilder builder, RunRight runRight, String reason) {
+        if (builder.vm().failover().isPresent()) {
+            builder.addReportStep(reason);
             return;
         }
-        steps.add(new VmEvent.FailoverBegan(steps.now().at(), Failover.PLANNED, why, right, false));
+        builder.add(new VmEvent.FailoverBegan(builder.context().at(), Failover.PLANNED, reason, runRight, false));
     }
 
     static String describe(Cause cause, String detail) {
         return switch (cause) {
             case DIED -> "QEMU exited: " + detail;
             case LEASE -> "the watchdog killed QEMU because the lease expired: " + detail;
-            case POWERED_OFF -> VmHistory.SWITCHED_OFF;
+            case POWERED_OFF -> VmEventHandler.POWERED_OFF_REASON;
             case STOPPED -> "stopped: " + detail;
         };
     }
 
     /**
-     * @param wanted whether the VM should keep running
+     * @param shouldRun whether the VM should keep running
      */
-    private static boolean isFailure(Cause cause, boolean wanted) {
+    private static boolean isFailure(Cause cause, boolean shouldRun) {
         return switch (cause) {
             case DIED -> true;
             // Counts as a failure, so that restarts back off for a guest that keeps powering off.
-            case POWERED_OFF -> wanted;
+            case POWERED_OFF -> shouldRun;
             case LEASE, STOPPED -> false;
         };
     }
@@ -298,22 +298,22 @@ public final class VmRecovery {
      * The VM has stopped, so no more writes are acknowledged and both disk copies are up to date
      * (safety.md 20).
      */
-    private static VmSteps endMirror(VmSteps steps, RunRight primary, String why) {
-        return steps.vm()
+    private static VmDecisionBuilder endMirror(VmDecisionBuilder builder, RunRight primary, String reason) {
+        return builder.vm()
                 .mirror()
-                .map(holder ->
-                        steps.add(new VmEvent.MirrorEnded(steps.now().at(), primary, holder, why))
-                                .act(new VmAction.StopReplica(holder, true))
-                                .act(new VmAction.Release(holder.server(), holder.epoch())))
-                .orElse(steps);
+                .map(mirror ->
+                        builder.add(new VmEvent.MirrorEnded(builder.context().at(), primary, mirror, reason))
+                                .addAction(new VmAction.StopReplica(mirror, true))
+                                .addAction(new VmAction.Release(mirror.server(), mirror.epoch())))
+                .orElse(builder);
     }
 
     /**
      * The failed server may still be writing to both disk copies. Stopping the mirror's storage
      * daemon locks it out (safety.md 19).
      */
-    private static VmSteps shutMirrorOut(VmSteps steps) {
-        steps.vm().mirror().ifPresent(holder -> steps.act(new VmAction.StopReplica(holder, true)));
-        return steps;
+    private static VmDecisionBuilder lockOutLostServerFromMirror(VmDecisionBuilder builder) {
+        builder.vm().mirror().ifPresent(mirror -> builder.addAction(new VmAction.StopReplica(mirror, true)));
+        return builder;
     }
 }

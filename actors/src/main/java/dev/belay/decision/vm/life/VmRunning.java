@@ -6,8 +6,8 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerState.Maintenance;
-import dev.belay.decision.vm.fit.Emptying;
-import dev.belay.decision.vm.state.Vm.Pursuit;
+import dev.belay.decision.vm.fit.EvacuationPolicy;
+import dev.belay.decision.vm.state.Vm.SecondarySearch;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.model.RunRight;
@@ -19,86 +19,86 @@ import dev.belay.model.RunRight;
 final class VmRunning {
     private VmRunning() {}
 
-    static Decision<VmEvent, VmAction> whenRunning(Running s, Context now, VmInput input) {
-        return VmMirror.whenMirrored(s, now, input)
-                .orElseGet(() -> whenRunningAlone(s, now, input));
+    static Decision<VmEvent, VmAction> whenRunning(Running state, VmDecisionContext context, VmInput input) {
+        return VmMirror.whenMirrored(state, context, input)
+                .orElseGet(() -> whenRunningAlone(state, context, input));
     }
 
     private static Decision<VmEvent, VmAction> whenRunningAlone(
-            Running s, Context now, VmInput input) {
+            Running state, VmDecisionContext context, VmInput input) {
         return switch (input) {
-            case VmInput.ReplicaGone(var right, var cause, var detail)
-                    when right.equals(s.right()) ->
-                    VmRecovery.died(new VmSteps(now, s), right, cause, detail).accepted();
-            case VmInput.GuestPanicked(var right) when right.equals(s.right()) ->
-                    VmRecovery.stopToRestart(
-                                    new VmSteps(now, s), right, "guest kernel panic", false)
-                            .accepted();
-            case VmInput.GuestSwitchedOff(var right) when right.equals(s.right()) ->
-                    VmGuest.end(new VmSteps(now, s), right).accepted();
-            case VmInput.DiskFailed(var right, var disk, var why) when right.equals(s.right()) ->
-                    VmRecovery.stopToRestart(
-                                    new VmSteps(now, s),
-                                    right,
-                                    "disk %s failed: %s".formatted(disk, why),
+            case VmInput.ReplicaGone(var runRight, var cause, var detail)
+                    when runRight.equals(state.runRight()) ->
+                    VmRecovery.onReplicaExited(new VmDecisionBuilder(context, state), runRight, cause, detail).build();
+            case VmInput.GuestPanicked(var runRight) when runRight.equals(state.runRight()) ->
+                    VmRecovery.killForRestart(
+                                    new VmDecisionBuilder(context, state), runRight, "guest kernel panic", false)
+                            .build();
+            case VmInput.LockstepGuestPoweredOff(var runRight) when runRight.equals(state.runRight()) ->
+                    VmGuest.terminateAfterPowerOff(new VmDecisionBuilder(context, state), runRight).build();
+            case VmInput.DiskFailed(var runRight, var disk, var reason) when runRight.equals(state.runRight()) ->
+                    VmRecovery.killForRestart(
+                                    new VmDecisionBuilder(context, state),
+                                    runRight,
+                                    "disk %s failed: %s".formatted(disk, reason),
                                     true)
-                            .accepted();
-            case VmInput.Settled(var epoch)
-                    when epoch.equals(s.right().epoch()) && s.vm().failures() > 0 ->
-                    new VmSteps(now, s).add(new VmEvent.VmSettled(now.at(), epoch)).accepted();
-            case VmInput.DisksGrown grown -> DiskGrowth.done(s, now, grown);
-            case VmInput.Tick _ -> lookAround(s, now);
-            case VmInput.BackOffOver(var epoch) when epoch.equals(s.vm().epoch()) ->
-                    SecondServer.again(new VmSteps(now, s), s.right()).accepted();
+                            .build();
+            case VmInput.Stabilized(var epoch)
+                    when epoch.equals(state.runRight().epoch()) && state.vm().failures() > 0 ->
+                    new VmDecisionBuilder(context, state).add(new VmEvent.VmStabilized(context.at(), epoch)).build();
+            case VmInput.DisksGrown report -> DiskGrowth.onDisksGrown(state, context, report);
+            case VmInput.Tick _ -> onTick(state, context);
+            case VmInput.BackOffElapsed(var epoch) when epoch.equals(state.vm().epoch()) ->
+                    SecondServerSearch.retry(new VmDecisionBuilder(context, state), state.runRight()).build();
             // That pair was given up, and this server does not know so yet.
-            case VmInput.PairRaised(var primary, var secondary, _) when primary.equals(s.right()) ->
-                    VmSteps.tell(new VmAction.GoSolo(primary, secondary));
-            case VmInput.PartnerLost(var claimant, var partner, _)
-                    when claimant.equals(s.right()) ->
-                    VmSteps.tell(new VmAction.GoSolo(claimant, partner));
-            default -> VmRecovery.whileRightIsOut(s, s.right(), now, input);
+            case VmInput.SyncCompleted(var primary, var secondary, _) when primary.equals(state.runRight()) ->
+                    VmDecisionBuilder.actionOnly(new VmAction.GoSolo(primary, secondary));
+            case VmInput.PeerLost(var claimant, var peer, _)
+                    when claimant.equals(state.runRight()) ->
+                    VmDecisionBuilder.actionOnly(new VmAction.GoSolo(claimant, peer));
+            default -> VmRecovery.handleServerLoss(state, state.runRight(), context, input);
         };
     }
 
     /** Looks each second whether the VM had better leave its server, or should get a second one. */
-    private static Decision<VmEvent, VmAction> lookAround(Running s, Context now) {
-        var steps = new VmSteps(now, s);
-        if (VmMove.isInVain(s, now)) {
-            return VmMove.giveUp(steps).accepted();
+    private static Decision<VmEvent, VmAction> onTick(Running state, VmDecisionContext context) {
+        var builder = new VmDecisionBuilder(context, state);
+        if (VmMigration.shouldCancel(state, context)) {
+            return VmMigration.cancel(builder).build();
         }
-        if (restarts(s, now.view()) && !DiskJobs.holdBack(steps)) {
-            return VmRecovery.restartElsewhere(steps, s.right(), Emptying.why(s.right()))
-                    .accepted();
+        if (shouldRestartElsewhere(state, context.view()) && !DiskJobs.mustDeferChanges(builder)) {
+            return VmRecovery.restartElsewhere(builder, state.runRight(), EvacuationPolicy.departureReason(state.runRight()))
+                    .build();
         }
         // What kept the VM from leaving is forgotten when it need not leave any more.
-        return staysAfterAll(s, now.view())
-                ? steps.add(new VmEvent.VmSettled(now.at(), s.right().epoch())).accepted()
-                : SecondServer.pursue(steps).accepted();
+        return hasObsoleteMigrationFailures(state, context.view())
+                ? builder.add(new VmEvent.VmStabilized(context.at(), state.runRight().epoch())).build()
+                : SecondServerSearch.advance(builder).build();
     }
 
-    private static boolean staysAfterAll(Running s, ClusterView view) {
-        var vm = s.vm();
-        return !vm.wantsSecond()
-                && !vm.pursuit().equals(Pursuit.NONE)
+    private static boolean hasObsoleteMigrationFailures(Running state, ClusterView view) {
+        var vm = state.vm();
+        return !vm.needsSecondServer()
+                && !vm.secondarySearch().equals(SecondarySearch.NONE)
                 && vm.failures() == 0
                 && vm.mirror().isEmpty()
-                && !Emptying.migrates(vm, s.right(), view);
+                && !EvacuationPolicy.shouldMigrate(vm, state.runRight(), view);
     }
 
-    private static boolean restarts(Running s, ClusterView view) {
-        return !s.vm().wantsPair()
-                && !Emptying.passes(s.vm(), s.right(), view)
-                && s.vm().isWanted()
-                && isToRestart(s.right(), view)
+    private static boolean shouldRestartElsewhere(Running state, ClusterView view) {
+        return !state.vm().needsLockstep()
+                && !EvacuationPolicy.isReadyToMigrate(state.vm(), state.runRight(), view)
+                && state.vm().shouldRun()
+                && isRestartAllowedByMaintenance(state.runRight(), view)
                 // Until both have told what their QEMUs can do, it may well be able to move.
-                && view.server(s.right().server()).flatMap(ServerView::qemu).isPresent()
-                && Emptying.roomToMoveTo(s.vm(), s.right(), view)
+                && view.server(state.runRight().server()).flatMap(ServerView::qemu).isPresent()
+                && EvacuationPolicy.findRestartTarget(state.vm(), state.runRight(), view)
                         .flatMap(ServerView::qemu)
                         .isPresent();
     }
 
-    private static boolean isToRestart(RunRight right, ClusterView view) {
-        return view.server(right.server())
+    private static boolean isRestartAllowedByMaintenance(RunRight runRight, ClusterView view) {
+        return view.server(runRight.server())
                 .flatMap(ServerView::maintenance)
                 .filter(Maintenance::restartVms)
                 .isPresent();

@@ -7,13 +7,13 @@ import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.vm.fit.Candidates;
-import dev.belay.decision.vm.fit.DiskHolds;
-import dev.belay.decision.vm.fit.Emptying;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.fit.ServerEligibility;
+import dev.belay.decision.vm.fit.DiskJobConflicts;
+import dev.belay.decision.vm.fit.EvacuationPolicy;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmHistory;
+import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
@@ -44,73 +44,73 @@ final class VmSolo {
     /**
      * A planned move waits for a checkpoint at most this long; it takes a tenth of that or less.
      */
-    private static final Duration CHECKPOINT_LIMIT = Duration.ofSeconds(1);
+    private static final Duration CHECKPOINT_TIMEOUT = Duration.ofSeconds(1);
 
     private VmSolo() {}
 
     // ---- one of two
 
-    static Decision<VmEvent, VmAction> whenLockstep(Lockstep s, Context now, VmInput input) {
+    static Decision<VmEvent, VmAction> whenLockstep(Lockstep state, VmDecisionContext context, VmInput input) {
         return switch (input) {
-            case VmInput.PartnerLost(var claimant, var partner, _)
-                    when isOf(s, claimant, partner) && isAtFault(s, now, claimant) ->
-                    VmSteps.ignored(
-                            "its own disk has failed, and %s may be healthy".formatted(partner));
+            case VmInput.PeerLost(var claimant, var peer, _)
+                    when isCurrentPair(state, claimant, peer) && shouldIgnoreClaim(state, context, claimant) ->
+                    VmDecisionBuilder.ignored(
+                            "its own disk has failed, and %s may be healthy".formatted(peer));
             // The claimant speaks, so it is there.
-            case VmInput.PartnerLost(var claimant, var partner, var why)
-                    when isOf(s, claimant, partner)
-                            && Candidates.mayBeGranted(now.view(), claimant) ->
+            case VmInput.PeerLost(var claimant, var peer, var reason)
+                    when isCurrentPair(state, claimant, peer)
+                            && ServerEligibility.canReceiveRunRight(context.view(), claimant) ->
                     failover(
-                                    s,
-                                    now,
+                                    state,
+                                    context,
                                     claimant,
                                     "%s lost its lockstep connection to %s: %s"
-                                            .formatted(claimant.server(), partner.server(), why))
-                            .accepted();
-            case VmInput.HandOver(var primary, var secondary, var asked)
-                    when primary.equals(s.primary())
-                            && secondary.equals(s.secondary())
-                            && (asked || isToBeEmptied(s, now))
-                            && Candidates.canWin(now.view(), secondary) ->
-                    move(s, now, secondary, whyHandOver(s, now, asked)).accepted();
-            case VmInput.Settled(var epoch)
-                    when epoch.equals(s.secondary().epoch()) && s.vm().pursuit().failures() > 0 ->
-                    new VmSteps(now, s).add(new VmEvent.VmSettled(now.at(), epoch)).accepted();
-            case VmInput.Tick _ when DiskHolds.isHeld(s, now.view()) ->
-                    VmSteps.ignored("a job is reading its disks");
-            case VmInput.Tick _ when !s.vm().wantsPair() || s.vm().isGrowing() ->
-                    windDown(new VmSteps(now, s), s).accepted();
-            case VmInput.Tick _ -> empty(s, now);
-            case VmInput.GuestPanicked(var right)
-                    when right.equals(s.primary()) && Candidates.mayBeGranted(now.view(), right) ->
-                    VmRecovery.stopToRestart(
-                                    chooseFirst(now, s, "guest kernel panic"),
-                                    right,
+                                            .formatted(claimant.server(), peer.server(), reason))
+                            .build();
+            case VmInput.HandOver(var primary, var secondary, var userRequested)
+                    when primary.equals(state.primary())
+                            && secondary.equals(state.secondary())
+                            && (userRequested || shouldEvacuatePrimary(state, context))
+                            && ServerEligibility.canGoSolo(context.view(), secondary) ->
+                    plannedFailover(state, context, secondary, handOverReason(state, context, userRequested)).build();
+            case VmInput.Stabilized(var epoch)
+                    when epoch.equals(state.secondary().epoch()) && state.vm().secondarySearch().failures() > 0 ->
+                    new VmDecisionBuilder(context, state).add(new VmEvent.VmStabilized(context.at(), epoch)).build();
+            case VmInput.Tick _ when DiskJobConflicts.mustDeferChanges(state, context.view()) ->
+                    VmDecisionBuilder.ignored("a job is reading its disks");
+            case VmInput.Tick _ when !state.vm().needsLockstep() || state.vm().isGrowing() ->
+                    leaveLockstep(new VmDecisionBuilder(context, state), state).build();
+            case VmInput.Tick _ -> evacuateIfNeeded(state, context);
+            case VmInput.GuestPanicked(var runRight)
+                    when runRight.equals(state.primary()) && ServerEligibility.canReceiveRunRight(context.view(), runRight) ->
+                    VmRecovery.killForRestart(
+                                    makePrimaryWinner(context, state, "guest kernel panic"),
+                                    runRight,
                                     "guest kernel panic",
                                     false)
-                            .accepted();
-            case VmInput.GuestSwitchedOff(var right)
-                    when right.equals(s.primary()) && Candidates.mayBeGranted(now.view(), right) ->
-                    VmGuest.end(chooseFirst(now, s, VmHistory.SWITCHED_OFF), right).accepted();
-            case VmInput.ReplicaGone(var right, var cause, var detail)
-                    when right.equals(s.primary())
+                            .build();
+            case VmInput.LockstepGuestPoweredOff(var runRight)
+                    when runRight.equals(state.primary()) && ServerEligibility.canReceiveRunRight(context.view(), runRight) ->
+                    VmGuest.terminateAfterPowerOff(makePrimaryWinner(context, state, VmEventHandler.POWERED_OFF_REASON), runRight).build();
+            case VmInput.ReplicaGone(var runRight, var cause, var detail)
+                    when runRight.equals(state.primary())
                             && cause == VmInput.Cause.POWERED_OFF
-                            && Candidates.mayBeGranted(now.view(), right) ->
-                    VmRecovery.died(
-                                    chooseFirst(now, s, VmHistory.SWITCHED_OFF),
-                                    right,
+                            && ServerEligibility.canReceiveRunRight(context.view(), runRight) ->
+                    VmRecovery.onReplicaExited(
+                                    makePrimaryWinner(context, state, VmEventHandler.POWERED_OFF_REASON),
+                                    runRight,
                                     cause,
                                     detail)
-                            .accepted();
+                            .build();
             default -> {
-                var first = trouble(input, s.primary());
-                if (first.isPresent()) {
-                    yield primaryFails(s, now, input, first.get());
+                var primaryFailure = failureReason(input, state.primary());
+                if (primaryFailure.isPresent()) {
+                    yield onPrimaryFailed(state, context, input, primaryFailure.get());
                 }
-                var second = trouble(input, s.secondary());
-                yield second.isPresent() && Candidates.canWin(now.view(), s.primary())
-                        ? failover(s, now, s.primary(), second.get()).accepted()
-                        : VmSteps.ignoredNews("running in lockstep", input);
+                var secondaryFailure = failureReason(input, state.secondary());
+                yield secondaryFailure.isPresent() && ServerEligibility.canGoSolo(context.view(), state.primary())
+                        ? failover(state, context, state.primary(), secondaryFailure.get()).build()
+                        : VmDecisionBuilder.ignoredInput("running in lockstep", input);
             }
         };
     }
@@ -119,8 +119,8 @@ final class VmSolo {
      * Chooses the primary after its guest did something by itself: the secondary's guest has done
      * the same, or will.
      */
-    private static VmSteps chooseFirst(Context now, Lockstep s, String why) {
-        return choose(new VmSteps(now, s), s.primary(), s.secondary(), why);
+    private static VmDecisionBuilder makePrimaryWinner(VmDecisionContext context, Lockstep state, String reason) {
+        return recordWinner(new VmDecisionBuilder(context, state), state.primary(), state.secondary(), reason);
     }
 
     /**
@@ -129,110 +129,110 @@ final class VmSolo {
      * server does not answer in a moment, and the secondary is heard when it repeats its claim. A
      * primary is always heard, as its guest may have been muted for it.
      */
-    private static boolean isAtFault(Lockstep s, Context now, RunRight claimant) {
-        return claimant.equals(s.secondary())
-                && s.vm().spec().isMirrored()
-                && hasFailedDisk(claimant, now)
-                && !hasFailedDisk(s.primary(), now)
-                && Candidates.canWin(now.view(), s.primary());
+    private static boolean shouldIgnoreClaim(Lockstep state, VmDecisionContext context, RunRight claimant) {
+        return claimant.equals(state.secondary())
+                && state.vm().spec().isMirrored()
+                && hasFailedDisk(claimant, context)
+                && !hasFailedDisk(state.primary(), context)
+                && ServerEligibility.canGoSolo(context.view(), state.primary());
     }
 
-    private static boolean hasFailedDisk(RunRight right, Context now) {
-        return now.view()
-                .server(right.server())
-                .flatMap(here -> here.sick(Component.Kind.DISK))
+    private static boolean hasFailedDisk(RunRight runRight, VmDecisionContext context) {
+        return context.view()
+                .server(runRight.server())
+                .flatMap(server -> server.worstUnhealthyComponent(Component.Kind.DISK))
                 .filter(disk -> disk.health() == Component.Health.FAILED)
                 .isPresent();
     }
 
-    private static boolean isOf(Lockstep s, RunRight one, RunRight other) {
-        return (one.equals(s.primary()) && other.equals(s.secondary()))
-                || (one.equals(s.secondary()) && other.equals(s.primary()));
+    private static boolean isCurrentPair(Lockstep state, RunRight replica, RunRight peer) {
+        return (replica.equals(state.primary()) && peer.equals(state.secondary()))
+                || (replica.equals(state.secondary()) && peer.equals(state.primary()));
     }
 
-    private static Decision<VmEvent, VmAction> primaryFails(
-            Lockstep s, Context now, VmInput input, String why) {
-        if (Candidates.canWin(now.view(), s.secondary())) {
-            return failover(s, now, s.secondary(), why).accepted();
+    private static Decision<VmEvent, VmAction> onPrimaryFailed(
+            Lockstep state, VmDecisionContext context, VmInput input, String reason) {
+        if (ServerEligibility.canGoSolo(context.view(), state.secondary())) {
+            return failover(state, context, state.secondary(), reason).build();
         }
-        boolean both =
-                Rights.isLost(input, s.primary()) && !Candidates.lives(now.view(), s.secondary());
-        if (!both) {
-            return VmSteps.ignored(
-                    "%s, and %s is not responding; will retry".formatted(why, s.secondary()));
+        boolean areBothServersLost =
+                RunRights.isServerLost(input, state.primary()) && !ServerEligibility.isIncarnationLive(context.view(), state.secondary());
+        if (!areBothServersLost) {
+            return VmDecisionBuilder.ignored(
+                    "%s, and %s is not responding; will retry".formatted(reason, state.secondary()));
         }
         // What the secondary's server still runs was never allowed to be heard.
-        var steps =
-                new VmSteps(now, s)
+        var builder =
+                new VmDecisionBuilder(context, state)
                         .add(
                                 new VmEvent.PairLost(
-                                        now.at(),
-                                        s.primary(),
-                                        s.secondary(),
+                                        context.at(),
+                                        state.primary(),
+                                        state.secondary(),
                                         "both servers are down"))
-                        .act(new VmAction.StopReplica(s.secondary(), true));
-        if (VmRunning.whenRunning((VmState.Running) steps.state(), now, input)
-                instanceof Accepted<VmEvent, VmAction> more) {
-            steps.addAll(more);
+                        .addAction(new VmAction.StopReplica(state.secondary(), true));
+        if (VmRunning.whenRunning((VmState.Running) builder.state(), context, input)
+                instanceof Accepted<VmEvent, VmAction> accepted) {
+            builder.addAll(accepted);
         }
-        return steps.accepted();
+        return builder.build();
     }
 
     /**
      * The winner goes on alone because of a failure. The report says that the guest did not notice.
      */
-    private static VmSteps failover(Lockstep s, Context now, RunRight winner, String why) {
-        var steps = new VmSteps(now, s);
-        VmRecovery.begin(steps, s.primary(), why, false);
-        return solo(steps.step(why), winner, loser(s, winner), why);
+    private static VmDecisionBuilder failover(Lockstep state, VmDecisionContext context, RunRight winner, String reason) {
+        var builder = new VmDecisionBuilder(context, state);
+        VmRecovery.beginFailover(builder, state.primary(), reason, false);
+        return goSolo(builder.addReportStep(reason), winner, loser(state, winner), reason);
     }
 
     /** The winner goes on alone although nothing has failed. */
-    private static VmSteps move(Lockstep s, Context now, RunRight winner, String why) {
-        var steps = new VmSteps(now, s);
-        VmRecovery.beginPlanned(steps, s.primary(), why);
-        return solo(steps.step(why), winner, loser(s, winner), why);
+    private static VmDecisionBuilder plannedFailover(Lockstep state, VmDecisionContext context, RunRight winner, String reason) {
+        var builder = new VmDecisionBuilder(context, state);
+        VmRecovery.beginPlannedFailover(builder, state.primary(), reason);
+        return goSolo(builder.addReportStep(reason), winner, loser(state, winner), reason);
     }
 
-    static VmSteps solo(VmSteps steps, RunRight winner, RunRight loser, String why) {
-        return choose(
-                steps.step(
+    static VmDecisionBuilder goSolo(VmDecisionBuilder builder, RunRight winner, RunRight loser, String reason) {
+        return recordWinner(
+                builder.addReportStep(
                                 "selected %s to continue alone; the instance on %s is outdated"
                                         .formatted(winner.server(), loser.server()))
-                        .act(new VmAction.GoSolo(winner, loser)),
+                        .addAction(new VmAction.GoSolo(winner, loser)),
                 winner,
                 loser,
-                why);
+                reason);
     }
 
-    private static VmSteps choose(VmSteps steps, RunRight winner, RunRight loser, String why) {
-        return steps.add(new VmEvent.SoloGranted(steps.now().at(), winner, loser, why))
-                .act(new VmAction.StopReplica(loser, true));
+    private static VmDecisionBuilder recordWinner(VmDecisionBuilder builder, RunRight winner, RunRight loser, String reason) {
+        return builder.add(new VmEvent.SoloGranted(builder.context().at(), winner, loser, reason))
+                .addAction(new VmAction.StopReplica(loser, true));
     }
 
-    private static Decision<VmEvent, VmAction> empty(Lockstep s, Context now) {
-        return Emptying.stays(s, now.view())
-                .filter(stays -> Candidates.canWin(now.view(), stays))
-                .map(stays ->
-                        stays.equals(s.secondary())
-                                ? handOver(s, now, false)
-                                : move(
-                                                s,
-                                                now,
-                                                stays,
-                                                Emptying.why(s.vm(), s.secondary(), now.view()))
-                                        .accepted())
-                .orElseGet(() -> VmSteps.ignored("running in lockstep"));
+    private static Decision<VmEvent, VmAction> evacuateIfNeeded(Lockstep state, VmDecisionContext context) {
+        return EvacuationPolicy.survivingReplica(state, context.view())
+                .filter(survivor -> ServerEligibility.canGoSolo(context.view(), survivor))
+                .map(survivor ->
+                        survivor.equals(state.secondary())
+                                ? handOver(state, context, false)
+                                : plannedFailover(
+                                                state,
+                                                context,
+                                                survivor,
+                                                EvacuationPolicy.departureReason(state.vm(), state.secondary(), context.view()))
+                                        .build())
+                .orElseGet(() -> VmDecisionBuilder.ignored("running in lockstep"));
     }
 
-    static Decision<VmEvent, VmAction> switchover(Present state, Context now) {
-        return state instanceof Lockstep s && Candidates.canWin(now.view(), s.secondary())
-                ? handOver(s, now, true)
-                : notOnTwo(state);
+    static Decision<VmEvent, VmAction> switchover(Present state, VmDecisionContext context) {
+        return state instanceof Lockstep lockstep && ServerEligibility.canGoSolo(context.view(), lockstep.secondary())
+                ? handOver(lockstep, context, true)
+                : rejectSwitchover(state);
     }
 
     /** Why the VM cannot go on at its second server now. */
-    private static Decision<VmEvent, VmAction> notOnTwo(Present state) {
+    private static Decision<VmEvent, VmAction> rejectSwitchover(Present state) {
         return new Rejected<>(
                 Reason.CONFLICT,
                 "Cannot switch over VM '%s' because it is not running in lockstep on two servers"
@@ -244,153 +244,153 @@ final class VmSolo {
      * opened since the last checkpoint may hang at the next failover after this one. Nothing is
      * stored for it, and a failure meanwhile is one as ever.
      */
-    private static Decision<VmEvent, VmAction> handOver(Lockstep s, Context now, boolean asked) {
-        return Candidates.canWin(now.view(), s.primary())
-                ? new VmSteps(now, s)
-                        .act(new VmAction.PassCheckpoint(s.primary(), s.secondary(), asked))
-                        .act(
-                                new VmAction.HandOverAfter(
-                                        CHECKPOINT_LIMIT, s.primary(), s.secondary(), asked))
-                        .accepted()
-                : move(s, now, s.secondary(), whyHandOver(s, now, asked)).accepted();
+    private static Decision<VmEvent, VmAction> handOver(Lockstep state, VmDecisionContext context, boolean userRequested) {
+        return ServerEligibility.canGoSolo(context.view(), state.primary())
+                ? new VmDecisionBuilder(context, state)
+                        .addAction(new VmAction.ForceCheckpoint(state.primary(), state.secondary(), userRequested))
+                        .addAction(
+                                new VmAction.ScheduleHandOver(
+                                        CHECKPOINT_TIMEOUT, state.primary(), state.secondary(), userRequested))
+                        .build()
+                : plannedFailover(state, context, state.secondary(), handOverReason(state, context, userRequested)).build();
     }
 
-    private static String whyHandOver(Lockstep s, Context now, boolean asked) {
-        return asked ? "switchover requested" : Emptying.why(s.vm(), s.primary(), now.view());
+    private static String handOverReason(Lockstep state, VmDecisionContext context, boolean userRequested) {
+        return userRequested ? "switchover requested" : EvacuationPolicy.departureReason(state.vm(), state.primary(), context.view());
     }
 
-    private static boolean isToBeEmptied(Lockstep s, Context now) {
-        return Emptying.stays(s, now.view()).filter(s.secondary()::equals).isPresent();
+    private static boolean shouldEvacuatePrimary(Lockstep state, VmDecisionContext context) {
+        return EvacuationPolicy.survivingReplica(state, context.view()).filter(state.secondary()::equals).isPresent();
     }
 
     /** Two replicas are not wanted any more: one goes on alone, then does what else is wanted. */
-    static VmSteps windDown(VmSteps steps, Lockstep s) {
-        return winner(steps.now(), s)
+    static VmDecisionBuilder leaveLockstep(VmDecisionBuilder builder, Lockstep state) {
+        return selectWinner(builder.context(), state)
                 .map(winner ->
-                        solo(steps, winner, loser(s, winner), "the secondary is no longer needed"))
-                .orElse(steps);
+                        goSolo(builder, winner, loser(state, winner), "the secondary is no longer needed"))
+                .orElse(builder);
     }
 
     /** Neither replica is wanted any more, and both end at once. */
-    static VmSteps kill(VmSteps steps, Lockstep s) {
-        return winner(steps.now(), s)
+    static VmDecisionBuilder killBoth(VmDecisionBuilder builder, Lockstep state) {
+        return selectWinner(builder.context(), state)
                 .map(winner -> {
-                    choose(steps, winner, loser(s, winner), "killing both instances");
-                    return end(steps, winner, true);
+                    recordWinner(builder, winner, loser(state, winner), "killing both instances");
+                    return stopReplica(builder, winner, true);
                 })
-                .orElse(steps);
+                .orElse(builder);
     }
 
-    static VmSteps end(VmSteps steps, RunRight right, boolean kill) {
-        return steps.add(
+    static VmDecisionBuilder stopReplica(VmDecisionBuilder builder, RunRight runRight, boolean kill) {
+        return builder.add(
                         new VmEvent.StopBegan(
-                                steps.now().at(), right, kill, false, "requested by the user"))
-                .act(new VmAction.StopReplica(right, kill));
+                                builder.context().at(), runRight, kill, false, "requested by the user"))
+                .addAction(new VmAction.StopReplica(runRight, kill));
     }
 
-    private static Optional<RunRight> winner(Context now, Lockstep s) {
-        return Candidates.canWin(now.view(), s.primary())
-                ? Optional.of(s.primary())
-                : Optional.of(s.secondary())
-                        .filter(second -> Candidates.canWin(now.view(), second));
+    private static Optional<RunRight> selectWinner(VmDecisionContext context, Lockstep state) {
+        return ServerEligibility.canGoSolo(context.view(), state.primary())
+                ? Optional.of(state.primary())
+                : Optional.of(state.secondary())
+                        .filter(secondary -> ServerEligibility.canGoSolo(context.view(), secondary));
     }
 
-    private static RunRight loser(Lockstep s, RunRight winner) {
-        return winner.equals(s.primary()) ? s.secondary() : s.primary();
+    private static RunRight loser(Lockstep state, RunRight winner) {
+        return winner.equals(state.primary()) ? state.secondary() : state.primary();
     }
 
     // ---- going on alone
 
-    static Decision<VmEvent, VmAction> whenGoingSolo(GoingSolo s, Context now, VmInput input) {
-        var steps = new VmSteps(now, s);
+    static Decision<VmEvent, VmAction> whenGoingSolo(GoingSolo state, VmDecisionContext context, VmInput input) {
+        var builder = new VmDecisionBuilder(context, state);
         return switch (input) {
             case VmInput.SoloDone(var winner, var loser, var timings)
-                    when winner.equals(s.winner()) && loser.equals(s.loser()) ->
-                    done(VmRecovery.timed(steps, winner, timings), winner).accepted();
-            case VmInput.ReplicaGone(var right, var cause, var detail)
-                    when right.equals(s.winner()) ->
-                    VmRecovery.died(steps, right, cause, detail).accepted();
-            case VmInput.GuestPanicked(var right) when right.equals(s.winner()) ->
-                    VmRecovery.stopToRestart(steps, right, "guest kernel panic", false).accepted();
-            case VmInput.GuestSwitchedOff(var right) when right.equals(s.winner()) ->
-                    VmGuest.end(steps, right).accepted();
-            case VmInput.DiskFailed(var right, var disk, var why) when right.equals(s.winner()) ->
-                    VmRecovery.stopToRestart(
-                                    steps, right, "disk %s failed: %s".formatted(disk, why), true)
-                            .accepted();
-            default -> VmRecovery.whileRightIsOut(s, s.winner(), now, input);
+                    when winner.equals(state.winner()) && loser.equals(state.loser()) ->
+                    onSoloDone(VmRecovery.recordTimings(builder, winner, timings), winner).build();
+            case VmInput.ReplicaGone(var runRight, var cause, var detail)
+                    when runRight.equals(state.winner()) ->
+                    VmRecovery.onReplicaExited(builder, runRight, cause, detail).build();
+            case VmInput.GuestPanicked(var runRight) when runRight.equals(state.winner()) ->
+                    VmRecovery.killForRestart(builder, runRight, "guest kernel panic", false).build();
+            case VmInput.LockstepGuestPoweredOff(var runRight) when runRight.equals(state.winner()) ->
+                    VmGuest.terminateAfterPowerOff(builder, runRight).build();
+            case VmInput.DiskFailed(var runRight, var disk, var reason) when runRight.equals(state.winner()) ->
+                    VmRecovery.killForRestart(
+                                    builder, runRight, "disk %s failed: %s".formatted(disk, reason), true)
+                            .build();
+            default -> VmRecovery.handleServerLoss(state, state.winner(), context, input);
         };
     }
 
-    private static VmSteps done(VmSteps steps, RunRight winner) {
-        var now = steps.now();
-        steps.step("resumed on %s with memory intact".formatted(winner.server()))
-                .add(new VmEvent.SoloReached(now.at(), winner));
-        steps.vm()
+    private static VmDecisionBuilder onSoloDone(VmDecisionBuilder builder, RunRight winner) {
+        var context = builder.context();
+        builder.addReportStep("resumed on %s with memory intact".formatted(winner.server()))
+                .add(new VmEvent.SoloReached(context.at(), winner));
+        builder.vm()
                 .failover()
                 .ifPresent(failover ->
-                        steps.add(
+                        builder.add(
                                 new VmEvent.FailoverEnded(
-                                        now.at(), failover.ended(winner.server(), now.at()))));
-        return steps.vm().isWanted() || DiskJobs.holdBack(steps)
-                ? SecondServer.pursue(steps)
-                : end(
-                        steps,
+                                        context.at(), failover.completedOn(winner.server(), context.at()))));
+        return builder.vm().shouldRun() || DiskJobs.mustDeferChanges(builder)
+                ? SecondServerSearch.advance(builder)
+                : stopReplica(
+                        builder,
                         winner,
-                        steps.vm().deleting() || steps.vm().wish().revert().isPresent());
+                        builder.vm().deleting() || builder.vm().intent().revert().isPresent());
     }
 
     // ---- what is left of the others
 
     /** If this input proves that a replica which lost has ended, stores that too. */
-    static Decision<VmEvent, VmAction> noteEndedLosers(
-            Present before, Context now, VmInput input, Decision<VmEvent, VmAction> decision) {
+    static Decision<VmEvent, VmAction> recordTerminatedLosers(
+            Present oldState, VmDecisionContext context, VmInput input, Decision<VmEvent, VmAction> decision) {
         var events =
                 decision instanceof Accepted<VmEvent, VmAction> accepted
                         ? accepted.events()
                         : List.<VmEvent>of();
-        var steps = new VmSteps(now, before);
-        events.forEach(steps::add);
-        if (!(steps.state() instanceof Present after)) {
+        var builder = new VmDecisionBuilder(context, oldState);
+        events.forEach(builder::add);
+        if (!(builder.state() instanceof Present newState)) {
             return decision;
         }
-        if (after instanceof VmState.FailingOver && decision instanceof Decision.Ignored) {
-            var ended =
-                    after.vm().ending().stream()
-                            .filter(right -> Rights.isProvedEnded(input, right))
+        if (newState instanceof VmState.FailingOver && decision instanceof Decision.Ignored) {
+            var terminatedPeer =
+                    newState.vm().terminatingReplicas().stream()
+                            .filter(runRight -> RunRights.provesTermination(input, runRight))
                             .findFirst();
-            if (ended.isPresent()) {
-                return new Accepted<>(List.of(), List.of(new VmAction.OutliveAfter(ended.get())));
+            if (terminatedPeer.isPresent()) {
+                return new Accepted<>(List.of(), List.of(new VmAction.ScheduleVouchExpiry(terminatedPeer.get())));
             }
         }
-        var over =
-                after.vm().ending().stream().filter(right -> isOver(after, input, right)).toList();
-        if (over.isEmpty() || decision instanceof Decision.Rejected) {
+        var terminatedLosers =
+                newState.vm().terminatingReplicas().stream().filter(runRight -> isLoserTerminated(newState, input, runRight)).toList();
+        if (terminatedLosers.isEmpty() || decision instanceof Decision.Rejected) {
             return decision;
         }
         if (decision instanceof Accepted<VmEvent, VmAction> accepted) {
-            accepted.actions().forEach(steps::act);
+            accepted.actions().forEach(builder::addAction);
         }
-        for (var right : over) {
-            steps.add(new VmEvent.LoserEnded(now.at(), right, WireNames.of(input.getClass())))
-                    .act(new VmAction.Release(right.server(), right.epoch()));
+        for (var runRight : terminatedLosers) {
+            builder.add(new VmEvent.LoserEnded(context.at(), runRight, WireNames.of(input.getClass())))
+                    .addAction(new VmAction.Release(runRight.server(), runRight.epoch()));
         }
-        if (steps.state() instanceof Stopped stopped
+        if (builder.state() instanceof Stopped stopped
                 && stopped.vm().deleting()
-                && stopped.vm().ending().isEmpty()) {
-            steps.add(new VmEvent.VmDeleted(now.at(), stopped.vm().epoch()));
+                && stopped.vm().terminatingReplicas().isEmpty()) {
+            builder.add(new VmEvent.VmDeleted(context.at(), stopped.vm().epoch()));
         }
-        return steps.accepted();
+        return builder.build();
     }
 
     /**
      * What is sent to replicas that lost, again and again until it is known that they have ended.
      */
-    static List<VmAction> pending(Vm vm) {
+    static List<VmAction> pendingActions(Vm vm) {
         var actions = new ArrayList<VmAction>();
-        for (var right : vm.ending()) {
-            actions.add(new VmAction.StopReplica(right, true));
-            actions.add(new VmAction.AskStanding(right.server(), right.incarnation()));
+        for (var runRight : vm.terminatingReplicas()) {
+            actions.add(new VmAction.StopReplica(runRight, true));
+            actions.add(new VmAction.CheckIncarnation(runRight.server(), runRight.incarnation()));
         }
         return actions;
     }
@@ -399,30 +399,30 @@ final class VmSolo {
      * Whether a replica that lost has ended. It is never heard again, so the loss of its server is
      * enough; but not while the winner may still live by its word, as it was not heard to be alone.
      */
-    private static boolean isOver(Present state, VmInput input, RunRight right) {
+    private static boolean isLoserTerminated(Present state, VmInput input, RunRight runRight) {
         return switch (state) {
             case VmState.FailingOver _ ->
-                    input instanceof VmInput.Outlived(var partner) && partner.equals(right);
-            case GoingSolo _, VmState.Stopping _ -> Rights.isProvedEnded(input, right);
-            default -> Rights.isEndedOrLost(input, right);
+                    input instanceof VmInput.PeerVouchExpired(var peer) && peer.equals(runRight);
+            case GoingSolo _, VmState.Stopping _ -> RunRights.provesTermination(input, runRight);
+            default -> RunRights.isTerminatedOrLost(input, runRight);
         };
     }
 
     /** Why this input makes a replica useless in a pair, in words; empty if it does not. */
-    static Optional<String> trouble(VmInput input, RunRight right) {
+    static Optional<String> failureReason(VmInput input, RunRight runRight) {
         return switch (input) {
-            case VmInput.ReplicaGone(var gone, var cause, var detail) when gone.equals(right) ->
+            case VmInput.ReplicaGone(var terminated, var cause, var detail) when terminated.equals(runRight) ->
                     Optional.of(VmRecovery.describe(cause, detail));
-            case VmInput.ReplicaStartFailed(var failed, var why, _, _) when failed.equals(right) ->
-                    Optional.of(why);
-            case VmInput.GuestPanicked(var panicked) when panicked.equals(right) ->
+            case VmInput.ReplicaStartFailed(var failed, var reason, _, _) when failed.equals(runRight) ->
+                    Optional.of(reason);
+            case VmInput.GuestPanicked(var panicked) when panicked.equals(runRight) ->
                     Optional.of("guest kernel panic");
-            case VmInput.DiskFailed(var failed, var disk, var why) when failed.equals(right) ->
-                    Optional.of("disk %s failed: %s".formatted(disk, why));
-            case VmInput.ReplicaHung(var hung, var why) when hung.equals(right) -> Optional.of(why);
+            case VmInput.DiskFailed(var failed, var disk, var reason) when failed.equals(runRight) ->
+                    Optional.of("disk %s failed: %s".formatted(disk, reason));
+            case VmInput.ReplicaHung(var hung, var reason) when hung.equals(runRight) -> Optional.of(reason);
             default ->
-                    Rights.isLost(input, right)
-                            ? Optional.of("server " + right.server() + " is down")
+                    RunRights.isServerLost(input, runRight)
+                            ? Optional.of("server " + runRight.server() + " is down")
                             : Optional.empty();
         };
     }

@@ -1,8 +1,8 @@
 package dev.belay.decision.vm.state;
 
-import dev.belay.decision.Past;
-import dev.belay.decision.Remains;
-import dev.belay.model.Desired;
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.OrphanedDisks;
+import dev.belay.model.DesiredState;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.ServerName;
@@ -23,32 +23,32 @@ import java.util.stream.Stream;
  */
 public final class DiskChange {
     private final Vm vm;
-    private final VmSpec wish;
-    private final List<String> fresh;
-    private final List<String> unwritten;
-    private final List<Remains> kept;
+    private final VmSpec newSpec;
+    private final List<String> newDiskNames;
+    private final List<String> unwrittenDiskNames;
+    private final List<OrphanedDisks> orphanedDisks;
 
     /**
      * The servers with the newest bytes of all disks. Empty: any server will do, as there are no
      * bytes yet.
      */
-    private Optional<Set<ServerName>> newest;
+    private Optional<Set<ServerName>> upToDateServers;
 
-    private Optional<String> refusal = Optional.empty();
+    private Optional<String> rejectionReason = Optional.empty();
 
-    private DiskChange(Vm vm, VmSpec wish) {
+    private DiskChange(Vm vm, VmSpec newSpec) {
         this.vm = vm;
-        this.wish = wish;
-        fresh = new ArrayList<>(vm.past().fresh());
-        unwritten = unwritten(vm);
-        kept = new ArrayList<>(vm.past().kept());
-        newest = Optional.of(vm.legs()).filter(legs -> !legs.isEmpty() && keepsSome());
-        for (var disk : mirrored(vm.spec())) {
-            find(wish, disk.name()).ifPresentOrElse(to -> compare(disk, to), () -> take(disk));
+        this.newSpec = newSpec;
+        newDiskNames = new ArrayList<>(vm.diskHistory().newDiskNames());
+        unwrittenDiskNames = findUnwrittenDisks(vm);
+        orphanedDisks = new ArrayList<>(vm.diskHistory().orphanedDisks());
+        upToDateServers = Optional.of(vm.upToDateServers()).filter(servers -> !servers.isEmpty() && retainsPersistentDisk());
+        for (var disk : mirroredDisks(vm.spec())) {
+            findMirroredDisk(newSpec, disk.name()).ifPresentOrElse(newDisk -> validateModification(disk, newDisk), () -> detach(disk));
         }
-        for (var disk : mirrored(wish)) {
-            if (find(vm.spec(), disk.name()).isEmpty()) {
-                add(disk);
+        for (var disk : mirroredDisks(newSpec)) {
+            if (findMirroredDisk(vm.spec(), disk.name()).isEmpty()) {
+                attach(disk);
             }
         }
     }
@@ -57,54 +57,54 @@ public final class DiskChange {
      * The VM with its new specification. No rule is checked here, as this is part of the VM's
      * history.
      */
-    static Vm apply(Vm vm, VmSpec wish) {
-        var change = new DiskChange(vm, wish);
-        return vm.changed(
-                wish, change.newest.orElse(Set.of()), vm.past().with(change.fresh, change.kept));
+    static Vm apply(Vm vm, VmSpec newSpec) {
+        var change = new DiskChange(vm, newSpec);
+        return vm.withSpecAndDisks(
+                newSpec, change.upToDateServers.orElse(Set.of()), vm.diskHistory().withDisks(change.newDiskNames, change.orphanedDisks));
     }
 
     /** Why the disks cannot become these, in a sentence. */
-    public static Optional<String> refusal(Vm vm, VmSpec wish) {
-        var change = new DiskChange(vm, wish);
-        return change.refusal.or(change::nowhere);
+    public static Optional<String> validate(Vm vm, VmSpec newSpec) {
+        var change = new DiskChange(vm, newSpec);
+        return change.rejectionReason.or(change::placementConflict);
     }
 
     /** A new VM as if it had the disks of an earlier one. */
-    public static Vm withDisksOf(Vm vm, Remains remains, Optional<VmName> from) {
-        return vm.changed(
-                vm.spec().withDisks(remains.disks()),
-                remains.newest(),
-                from.map(other -> vm.past().heirTo(other, remains))
-                        .orElseGet(() -> vm.past().heirTo(remains)));
+    public static Vm withDisksOf(Vm vm, OrphanedDisks orphaned, Optional<VmName> from) {
+        return vm.withSpecAndDisks(
+                vm.spec().withDisks(orphaned.disks()),
+                orphaned.upToDateServers(),
+                from.map(previousOwner -> vm.diskHistory().inheritingFrom(previousOwner, orphaned))
+                        .orElseGet(() -> vm.diskHistory().inheriting(orphaned)));
     }
 
     /** Disowns all existing disk copies, so that the next start makes new ones (safety.md 29). */
-    static Vm reverted(Vm vm) {
-        var past = new Past(vm.epoch(), false).with(List.of(), remains(vm));
-        return vm.changed(vm.wish().revert().orElseThrow().spec(), Set.of(), past)
-                .desiring(Desired.STOPPED, false);
+    static Vm revert(Vm vm) {
+        var diskHistory = new DiskHistory(vm.epoch(), false).withDisks(List.of(), orphanedDisksAfterDeletion(vm));
+        return vm.withSpecAndDisks(vm.intent().revert().orElseThrow().spec(), Set.of(), diskHistory)
+                .withDesiredState(DesiredState.STOPPED, false);
     }
 
     /** What is left when the VM is deleted, the latest first. */
-    public static List<Remains> remains(Vm vm) {
+    public static List<OrphanedDisks> orphanedDisksAfterDeletion(Vm vm) {
         var disks =
-                mirrored(vm.spec()).stream()
-                        .filter(disk -> !unwritten(vm).contains(disk.name()))
+                mirroredDisks(vm.spec()).stream()
+                        .filter(disk -> !findUnwrittenDisks(vm).contains(disk.name()))
                         .toList();
         // Without any start the other VM's disks are still under its name. A start that failed may
         // have taken them over; whoever asks for them looks where the files are.
-        boolean untouched =
-                vm.past().legacy().isPresent() && !vm.epoch().isAfter(vm.past().before());
-        return disks.isEmpty() || vm.legs().isEmpty() || untouched
-                ? vm.past().kept()
+        boolean isInheritancePending =
+                vm.diskHistory().inheritance().isPresent() && !vm.epoch().isAfter(vm.diskHistory().predecessorEpoch());
+        return disks.isEmpty() || vm.upToDateServers().isEmpty() || isInheritancePending
+                ? vm.diskHistory().orphanedDisks()
                 : Stream.concat(
                                 Stream.of(
-                                        new Remains(
+                                        new OrphanedDisks(
                                                 disks,
-                                                vm.legs(),
-                                                vm.past().own(vm.epoch()),
+                                                vm.upToDateServers(),
+                                                vm.diskHistory().ownedEpochs(vm.epoch()),
                                                 false)),
-                                vm.past().kept().stream())
+                                vm.diskHistory().orphanedDisks().stream())
                         .toList();
     }
 
@@ -112,106 +112,106 @@ public final class DiskChange {
      * New disks that no guest can have written to. Where all are new, nothing but a run with them
      * tells where the newest bytes are, also one whose start was never answered.
      */
-    private static List<String> unwritten(Vm vm) {
-        var fresh = vm.past().fresh();
+    private static List<String> findUnwrittenDisks(Vm vm) {
+        var newDiskNames = vm.diskHistory().newDiskNames();
         boolean mayHaveRun =
-                !vm.legs().isEmpty()
-                        && vm.spec().disks().stream().noneMatch(d -> d.kind() == DiskKind.LOCAL)
-                        && mirrored(vm.spec()).stream().allMatch(d -> fresh.contains(d.name()));
-        return mayHaveRun ? List.of() : fresh;
+                !vm.upToDateServers().isEmpty()
+                        && vm.spec().disks().stream().noneMatch(disk -> disk.kind() == DiskKind.LOCAL)
+                        && mirroredDisks(vm.spec()).stream().allMatch(disk -> newDiskNames.contains(disk.name()));
+        return mayHaveRun ? List.of() : newDiskNames;
     }
 
-    private static List<DiskSpec> mirrored(VmSpec spec) {
-        return spec.mirroredDisks().stream().map(spec.disks()::get).toList();
+    private static List<DiskSpec> mirroredDisks(VmSpec spec) {
+        return spec.mirroredDiskIndexes().stream().map(spec.disks()::get).toList();
     }
 
-    private static Optional<DiskSpec> find(VmSpec spec, String name) {
-        return mirrored(spec).stream().filter(disk -> disk.name().equals(name)).findFirst();
+    private static Optional<DiskSpec> findMirroredDisk(VmSpec spec, String name) {
+        return mirroredDisks(spec).stream().filter(disk -> disk.name().equals(name)).findFirst();
     }
 
     /** Whether a disk stays that may have bytes, or is a file on one server. */
-    private boolean keepsSome() {
-        return wish.disks().stream()
+    private boolean retainsPersistentDisk() {
+        return newSpec.disks().stream()
                 .anyMatch(disk ->
                         disk.kind() == DiskKind.MIRRORED
-                                ? find(vm.spec(), disk.name()).isPresent()
+                                ? findMirroredDisk(vm.spec(), disk.name()).isPresent()
                                 : disk.kind() == DiskKind.LOCAL
                                         && vm.spec().disks().stream()
-                                                .filter(old -> old.kind() == DiskKind.LOCAL)
-                                                .anyMatch(old -> old.path().equals(disk.path())));
+                                                .filter(oldDisk -> oldDisk.kind() == DiskKind.LOCAL)
+                                                .anyMatch(oldDisk -> oldDisk.path().equals(disk.path())));
     }
 
-    private void take(DiskSpec disk) {
-        fresh.remove(disk.name());
-        if (!unwritten.contains(disk.name()) && !vm.legs().isEmpty()) {
-            kept.addFirst(new Remains(List.of(disk), vm.legs(), vm.past().own(vm.epoch()), true));
+    private void detach(DiskSpec disk) {
+        newDiskNames.remove(disk.name());
+        if (!unwrittenDiskNames.contains(disk.name()) && !vm.upToDateServers().isEmpty()) {
+            orphanedDisks.addFirst(new OrphanedDisks(List.of(disk), vm.upToDateServers(), vm.diskHistory().ownedEpochs(vm.epoch()), true));
         }
     }
 
-    private void add(DiskSpec disk) {
-        var old =
-                kept.stream()
-                        .filter(remains -> remains.taken() && vm.past().owns(remains.last()))
-                        .filter(remains -> remains.disks().getFirst().name().equals(disk.name()))
+    private void attach(DiskSpec disk) {
+        var detachedDisk =
+                orphanedDisks.stream()
+                        .filter(orphaned -> orphaned.detached() && vm.diskHistory().owns(orphaned.lastEpoch()))
+                        .filter(orphaned -> orphaned.disks().getFirst().name().equals(disk.name()))
                         .findFirst();
-        if (old.isEmpty()) {
-            fresh.add(disk.name());
+        if (detachedDisk.isEmpty()) {
+            newDiskNames.add(disk.name());
             return;
         }
-        kept.remove(old.get());
-        compare(old.get().disks().getFirst(), disk);
-        var there = new HashSet<>(old.get().newest());
-        newest.ifPresent(there::retainAll);
-        if (there.isEmpty() && disk.isTpm()) {
+        orphanedDisks.remove(detachedDisk.get());
+        validateModification(detachedDisk.get().disks().getFirst(), disk);
+        var commonServers = new HashSet<>(detachedDisk.get().upToDateServers());
+        upToDateServers.ifPresent(commonServers::retainAll);
+        if (commonServers.isEmpty() && disk.isTpm()) {
             // This disk cannot get another name.
-            fresh.add(disk.name());
+            newDiskNames.add(disk.name());
             return;
         }
-        if (there.isEmpty()) {
-            refuse(
+        if (commonServers.isEmpty()) {
+            reject(
                     "Disk '%s' was removed when its up-to-date copy was on %s, but the other disks are now on %s. Give the new disk a different name"
                             .formatted(
                                     disk.name(),
-                                    words(old.get().newest()),
-                                    words(newest.orElse(Set.of()))));
+                                    joinNames(detachedDisk.get().upToDateServers()),
+                                    joinNames(upToDateServers.orElse(Set.of()))));
         }
-        newest = Optional.of(there);
+        upToDateServers = Optional.of(commonServers);
     }
 
-    private void compare(DiskSpec from, DiskSpec to) {
-        if (vm.legs().isEmpty() || unwritten.contains(to.name())) {
+    private void validateModification(DiskSpec oldDisk, DiskSpec newDisk) {
+        if (vm.upToDateServers().isEmpty() || unwrittenDiskNames.contains(newDisk.name())) {
             return;
         }
-        if (to.sizeMiB() < from.sizeMiB()) {
-            refuse(
+        if (newDisk.sizeMiB() < oldDisk.sizeMiB()) {
+            reject(
                     "Disk '%s' is %d MiB and contains data, so it cannot be shrunk"
-                            .formatted(from.name(), from.sizeMiB()));
+                            .formatted(oldDisk.name(), oldDisk.sizeMiB()));
         }
-        if (to.path().isPresent() && !to.path().equals(from.path())) {
-            refuse(
+        if (newDisk.path().isPresent() && !newDisk.path().equals(oldDisk.path())) {
+            reject(
                     "Disk '%s' contains data, so its source image cannot be changed%s. To create a new disk, use a different name; the old disk's files are kept"
                             .formatted(
-                                    from.name(),
-                                    from.path().map(path -> " from " + path).orElse("")));
+                                    oldDisk.name(),
+                                    oldDisk.path().map(path -> " from " + path).orElse("")));
         }
     }
 
-    private void refuse(String why) {
-        if (refusal.isEmpty()) {
-            refusal = Optional.of(why);
+    private void reject(String reason) {
+        if (rejectionReason.isEmpty()) {
+            rejectionReason = Optional.of(reason);
         }
     }
 
     /** Why the VM would wait for ever: it may not run where the newest bytes of its disks are. */
-    private Optional<String> nowhere() {
-        return newest.filter(servers ->
-                        !servers.isEmpty() && servers.stream().noneMatch(wish.placement()::allows))
+    private Optional<String> placementConflict() {
+        return upToDateServers.filter(servers ->
+                        !servers.isEmpty() && servers.stream().noneMatch(newSpec.placement()::allows))
                 .map(servers ->
                         "The VM's up-to-date disks are on %s, which placement.only excludes"
-                                .formatted(words(servers)));
+                                .formatted(joinNames(servers)));
     }
 
-    private static String words(Set<ServerName> servers) {
+    private static String joinNames(Set<ServerName> servers) {
         return servers.stream()
                 .map(ServerName::value)
                 .sorted()

@@ -1,13 +1,14 @@
 package dev.belay.decision.vm.state;
 
-import dev.belay.decision.CopyStage;
+import dev.belay.model.WireName;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.Failover;
-import dev.belay.decision.Past;
-import dev.belay.decision.Remains;
-import dev.belay.model.Desired;
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.OrphanedDisks;
+import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
@@ -28,55 +29,55 @@ import java.util.stream.Stream;
  * What holds of a VM in every state.
  *
  * <p>It is stored with each snapshot. New components of this record and of its parts stand last,
- * and {@link #created} says what they are for a VM from before they existed.
+ * and {@link #create} says what they are for a VM from before they existed.
  *
  * @param epoch the newest that was given; the next right is one more
- * @param trouble what went wrong with it last, until it is well again
+ * @param problem what went wrong with it last, until it is well again
  * @param jobs the long jobs that are reading its disks
  */
 @RecordBuilder
 public record Vm(
-        Wish wish,
+        @WireName("wish") Intent intent,
         Epoch epoch,
-        Tries tries,
-        Copies copies,
-        Second second,
-        Optional<Trouble> trouble,
+        @WireName("tries") FailureHistory failureHistory,
+        @WireName("copies") DiskState diskState,
+        @WireName("second") PeerState peerState,
+        @WireName("trouble") Optional<Problem> problem,
         List<DiskJob> jobs)
         implements VmBuilder.With {
-    private static final int KEPT_REPORTS = 20;
+    private static final int MAX_FAILOVER_REPORTS = 20;
 
     public Vm {
         jobs = List.copyOf(jobs);
     }
 
     public Vm(
-            Wish wish,
+            Intent intent,
             Epoch epoch,
-            Tries tries,
-            Copies copies,
-            Second second,
-            Optional<Trouble> trouble) {
-        this(wish, epoch, tries, copies, second, trouble, List.of());
+            FailureHistory failureHistory,
+            DiskState diskState,
+            PeerState peerState,
+            Optional<Problem> problem) {
+        this(intent, epoch, failureHistory, diskState, peerState, problem, List.of());
     }
 
     /**
      * What its user wants.
      *
-     * @param place the server on which it is to go on, until it is there or ends
+     * @param migrationTarget the server on which it is to go on, until it is there or ends
      * @param growing whether its running instance may have smaller disks than {@code spec} says
      */
     @RecordBuilder
-    public record Wish(
+    public record Intent(
             VmSpec spec,
-            Desired desired,
+            DesiredState desired,
             boolean deleting,
-            Optional<ServerName> place,
+            @WireName("place") Optional<ServerName> migrationTarget,
             boolean growing,
             Optional<Revert> revert)
-            implements VmWishBuilder.With {
-        public Wish(VmSpec spec, Desired desired, boolean deleting, Optional<ServerName> place) {
-            this(spec, desired, deleting, place, false, Optional.empty());
+            implements VmIntentBuilder.With {
+        public Intent(VmSpec spec, DesiredState desired, boolean deleting, Optional<ServerName> migrationTarget) {
+            this(spec, desired, deleting, migrationTarget, false, Optional.empty());
         }
     }
 
@@ -96,10 +97,10 @@ public record Vm(
      * @param reports finished failovers, newest last, the last twenty
      */
     @RecordBuilder
-    public record Tries(
+    public record FailureHistory(
             int failures, int failoverCount, Optional<Failover> failover, List<Failover> reports)
-            implements VmTriesBuilder.With {
-        public Tries {
+            implements VmFailureHistoryBuilder.With {
+        public FailureHistory {
             reports = List.copyOf(reports);
         }
     }
@@ -107,19 +108,19 @@ public record Vm(
     /**
      * Where its disks are.
      *
-     * @param legs servers whose copies of the mirrored disks have the newest bytes, or the one with
+     * @param upToDateServers servers whose copies of the mirrored disks have the newest bytes, or the one with
      *     its local disk; empty: it has neither, or its guest never ran. A start changes them only
      *     once the guest may have run
-     * @param past once its guest has run, each of {@code legs} must be there
+     * @param diskHistory once its guest has run, each of {@code upToDateServers} must be there
      */
     @RecordBuilder
-    public record Copies(Set<ServerName> legs, Past past) implements VmCopiesBuilder.With {
-        public Copies {
-            legs = inOrder(legs);
+    public record DiskState(@WireName("legs") Set<ServerName> upToDateServers, @WireName("past") DiskHistory diskHistory) implements VmDiskStateBuilder.With {
+        public DiskState {
+            upToDateServers = sortedByName(upToDateServers);
         }
 
         /** The same history always gives the same words. */
-        private static Set<ServerName> inOrder(Set<ServerName> servers) {
+        private static Set<ServerName> sortedByName(Set<ServerName> servers) {
             var sorted = new TreeSet<>(Comparator.comparing(ServerName::value));
             sorted.addAll(servers);
             return Collections.unmodifiableSet(new LinkedHashSet<>(sorted));
@@ -129,22 +130,22 @@ public record Vm(
     /**
      * What it has, or had, beside the server that runs it.
      *
-     * @param pursuit of a second server
+     * @param secondarySearch of a second server
      * @param mirror below level SYSTEM: keeps a copy of the mirrored disks that gets every write
      *     before the guest hears that it was written; never runs the guest by itself
-     * @param ending rights that lost or were given up, and of which something may still run: never
+     * @param terminatingReplicas rights that lost or were given up, and of which something may still run: never
      *     heard, never to be promoted
      */
     @RecordBuilder
-    public record Second(Pursuit pursuit, Optional<RunRight> mirror, List<RunRight> ending)
-            implements VmSecondBuilder.With {
-        public Second {
-            ending = List.copyOf(ending);
+    public record PeerState(@WireName("pursuit") SecondarySearch secondarySearch, Optional<RunRight> mirror, @WireName("ending") List<RunRight> terminatingReplicas)
+            implements VmPeerStateBuilder.With {
+        public PeerState {
+            terminatingReplicas = List.copyOf(terminatingReplicas);
         }
     }
 
     /** What is wrong with a VM, or was when it last failed, until it is well again. */
-    public record Trouble(Instant since, String what) {}
+    public record Problem(Instant since, @WireName("what") String description) {}
 
     /**
      * How a VM that should be on two servers and is not looks for the second one.
@@ -153,10 +154,10 @@ public record Vm(
      *     lasted a while
      * @param refusals why no other server takes its copy, or did not the last time
      */
-    public record Pursuit(int failures, List<Refusal> refusals) {
-        public static final Pursuit NONE = new Pursuit(0, List.of());
+    public record SecondarySearch(int failures, List<PlacementRefusal> refusals) {
+        public static final SecondarySearch NONE = new SecondarySearch(0, List.of());
 
-        public Pursuit {
+        public SecondarySearch {
             refusals = List.copyOf(refusals);
         }
     }
@@ -164,252 +165,252 @@ public record Vm(
     /**
      * A VM that has just been created.
      *
-     * @param last the newest epoch of an earlier VM of that name
+     * @param lastEpoch the newest epoch of an earlier VM of that name
      */
-    public static Vm created(VmSpec spec, Desired desired, Epoch last) {
-        return created(spec, desired, last, List.of());
+    public static Vm create(VmSpec spec, DesiredState desired, Epoch lastEpoch) {
+        return create(spec, desired, lastEpoch, List.of());
     }
 
     /**
      * A VM that has just been created where there were others of its name.
      *
-     * @param remains of the earlier ones
+     * @param orphanedDisks of the earlier ones
      */
-    static Vm created(VmSpec spec, Desired desired, Epoch last, List<Remains> remains) {
+    static Vm create(VmSpec spec, DesiredState desired, Epoch lastEpoch, List<OrphanedDisks> orphanedDisks) {
         return new Vm(
-                new Wish(spec, desired, false, Optional.empty()),
-                last,
-                new Tries(0, 0, Optional.empty(), List.of()),
-                new Copies(Set.of(), new Past(last, false).with(List.of(), remains)),
-                new Second(Pursuit.NONE, Optional.empty(), List.of()),
+                new Intent(spec, desired, false, Optional.empty()),
+                lastEpoch,
+                new FailureHistory(0, 0, Optional.empty(), List.of()),
+                new DiskState(Set.of(), new DiskHistory(lastEpoch, false).withDisks(List.of(), orphanedDisks)),
+                new PeerState(SecondarySearch.NONE, Optional.empty(), List.of()),
                 Optional.empty());
     }
 
     // --- Its parts' components, for those who do not care where they stand ---------------------
 
     public VmSpec spec() {
-        return wish.spec();
+        return intent.spec();
     }
 
-    public Desired desired() {
-        return wish.desired();
+    public DesiredState desired() {
+        return intent.desired();
     }
 
     public boolean deleting() {
-        return wish.deleting();
+        return intent.deleting();
     }
 
-    public Optional<ServerName> place() {
-        return wish.place();
+    public Optional<ServerName> migrationTarget() {
+        return intent.migrationTarget();
     }
 
     public int failures() {
-        return tries.failures();
+        return failureHistory.failures();
     }
 
     public int failoverCount() {
-        return tries.failoverCount();
+        return failureHistory.failoverCount();
     }
 
     public Optional<Failover> failover() {
-        return tries.failover();
+        return failureHistory.failover();
     }
 
     public List<Failover> reports() {
-        return tries.reports();
+        return failureHistory.reports();
     }
 
-    public Set<ServerName> legs() {
-        return copies.legs();
+    public Set<ServerName> upToDateServers() {
+        return diskState.upToDateServers();
     }
 
-    public Past past() {
-        return copies.past();
+    public DiskHistory diskHistory() {
+        return diskState.diskHistory();
     }
 
-    public Pursuit pursuit() {
-        return second.pursuit();
+    public SecondarySearch secondarySearch() {
+        return peerState.secondarySearch();
     }
 
     public Optional<RunRight> mirror() {
-        return second.mirror();
+        return peerState.mirror();
     }
 
-    public List<RunRight> ending() {
-        return second.ending();
+    public List<RunRight> terminatingReplicas() {
+        return peerState.terminatingReplicas();
     }
 
     // --- What it wants -------------------------------------------------------------------------
 
-    public boolean isWanted() {
-        return desired() == Desired.RUNNING && !deleting();
+    public boolean shouldRun() {
+        return desired() == DesiredState.RUNNING && !deleting();
     }
 
     /** Whether it is to go on elsewhere, as somebody asked. */
-    public boolean isToLeave(ServerName server) {
-        return place().filter(place -> !place.equals(server)).isPresent();
+    public boolean shouldMigrateFrom(ServerName server) {
+        return migrationTarget().filter(target -> !target.equals(server)).isPresent();
     }
 
     /** While this holds, the VM gives up its second copy and gets no new one (safety.md 30). */
     public boolean isGrowing() {
-        return wish.growing();
+        return intent.growing();
     }
 
-    Vm growing(boolean growing) {
-        return withWish(wish.withGrowing(growing));
+    Vm withGrowing(boolean growing) {
+        return withIntent(intent.withGrowing(growing));
     }
 
-    Vm goingTo(Optional<ServerName> place) {
-        return withWish(wish.withPlace(place));
+    Vm withMigrationTarget(Optional<ServerName> migrationTarget) {
+        return withIntent(intent.withMigrationTarget(migrationTarget));
     }
 
     /** Whether it should run on two servers. */
-    public boolean wantsPair() {
-        return isWanted() && spec().level() == Level.SYSTEM;
+    public boolean needsLockstep() {
+        return shouldRun() && spec().level() == ProtectionLevel.SYSTEM;
     }
 
     /** Whether another server should have a copy of its disks, which gets every write. */
-    public boolean wantsMirror() {
-        return isWanted()
-                && spec().level() != Level.SYSTEM
+    public boolean needsMirror() {
+        return shouldRun()
+                && spec().level() != ProtectionLevel.SYSTEM
                 && spec().isMirrored()
                 && !spec().isPinned();
     }
 
     /** What its level asks of a second server. */
-    public PairPurpose purpose() {
-        return wantsMirror() ? PairPurpose.MIRROR : PairPurpose.LOCKSTEP;
+    public PairPurpose pairPurpose() {
+        return needsMirror() ? PairPurpose.MIRROR : PairPurpose.LOCKSTEP;
     }
 
     /** What a raise to that begins with. */
-    public CopyStage first() {
-        return CopyStage.first(purpose());
+    public SyncStage firstSyncStage() {
+        return SyncStage.firstFor(pairPurpose());
     }
 
     /** Whether a second server is to be looked for when it runs on one. */
-    public boolean wantsSecond() {
-        return mirror().isEmpty() && (wantsPair() || wantsMirror());
+    public boolean needsSecondServer() {
+        return mirror().isEmpty() && (needsLockstep() || needsMirror());
     }
 
     /** The VM with another specification, and with what that does to its disks. */
-    Vm changed(VmSpec other, Set<ServerName> newest, Past disks) {
-        return withSpec(other).withCopies(new Copies(newest, disks));
+    Vm withSpecAndDisks(VmSpec newSpec, Set<ServerName> upToDateServers, DiskHistory diskHistory) {
+        return withSpec(newSpec).withDiskState(new DiskState(upToDateServers, diskHistory));
     }
 
-    private Vm withSpec(VmSpec other) {
-        return withWish(wish.withSpec(other));
+    private Vm withSpec(VmSpec newSpec) {
+        return withIntent(intent.withSpec(newSpec));
     }
 
     Vm withoutBootOnce() {
         return spec().bootOnce().isEmpty() ? this : withSpec(spec().withBootOnce(Optional.empty()));
     }
 
-    public Vm at(Level level) {
-        return as(level).withSecond(second.withPursuit(Pursuit.NONE));
+    public Vm with(ProtectionLevel level) {
+        return assumingLevel(level).withPeerState(peerState.withSecondarySearch(SecondarySearch.NONE));
     }
 
     /** What it would want at that level; never stored. */
-    public Vm as(Level level) {
-        return withSpec(spec().at(level));
+    public Vm assumingLevel(ProtectionLevel level) {
+        return withSpec(spec().atLevel(level));
     }
 
-    public Vm desiring(Desired desired, boolean delete) {
-        return withWish(
-                new Wish(spec(), desired, delete, Optional.empty(), isGrowing(), Optional.empty()));
+    public Vm withDesiredState(DesiredState desired, boolean deleting) {
+        return withIntent(
+                new Intent(spec(), desired, deleting, Optional.empty(), isGrowing(), Optional.empty()));
     }
 
     // --- How it goes ---------------------------------------------------------------------------
 
-    public Vm at(Epoch granted) {
-        return withEpoch(granted);
+    public Vm with(Epoch grantedEpoch) {
+        return withEpoch(grantedEpoch);
     }
 
-    public Vm failed(int inARow) {
-        return withTries(tries.withFailures(inARow));
+    public Vm withFailures(int consecutiveFailures) {
+        return withFailureHistory(failureHistory.withFailures(consecutiveFailures));
     }
 
-    public Vm failingOver(Failover now) {
-        return withTries(
-                new Tries(
+    public Vm withFailover(Failover failover) {
+        return withFailureHistory(
+                new FailureHistory(
                         failures(),
-                        Math.max(failoverCount(), now.number()),
-                        Optional.of(now),
+                        Math.max(failoverCount(), failover.number()),
+                        Optional.of(failover),
                         reports()));
     }
 
-    Vm reported(Failover done) {
-        var all = new ArrayList<>(reports());
-        all.add(done);
-        var kept = all.subList(Math.max(0, all.size() - KEPT_REPORTS), all.size());
-        return withTries(new Tries(failures(), failoverCount(), Optional.empty(), kept));
+    Vm withCompletedFailover(Failover report) {
+        var allReports = new ArrayList<>(reports());
+        allReports.add(report);
+        var recentReports = allReports.subList(Math.max(0, allReports.size() - MAX_FAILOVER_REPORTS), allReports.size());
+        return withFailureHistory(new FailureHistory(failures(), failoverCount(), Optional.empty(), recentReports));
     }
 
     // --- Its disks -----------------------------------------------------------------------------
 
-    public Vm hasRun() {
-        return withCopies(copies.withPast(past().thatRan()));
+    public Vm withRunRecorded() {
+        return withDiskState(diskState.withDiskHistory(diskHistory().withRunRecorded()));
     }
 
     /** The newest bytes of its own disks are only there, and in its mirror, from here on. */
-    public Vm newestOn(ServerName... servers) {
-        var all = new TreeSet<>(Comparator.comparing(ServerName::value));
-        all.addAll(List.of(servers));
-        mirror().map(RunRight::server).ifPresent(all::add);
-        return spec().keepsDisks() ? withLegs(all) : this;
+    public Vm withUpToDateDisksOn(ServerName... servers) {
+        var upToDateServers = new TreeSet<>(Comparator.comparing(ServerName::value));
+        upToDateServers.addAll(List.of(servers));
+        mirror().map(RunRight::server).ifPresent(upToDateServers::add);
+        return spec().hasPersistentLocalDisks() ? withUpToDateServers(upToDateServers) : this;
     }
 
-    private Vm withLegs(Set<ServerName> newest) {
-        return withCopies(copies.withLegs(newest));
+    private Vm withUpToDateServers(Set<ServerName> upToDateServers) {
+        return withDiskState(diskState.withUpToDateServers(upToDateServers));
     }
 
     /** Whether no other server has the newest bytes of its disks. */
-    public boolean isOnlyOn(ServerName server) {
-        return legs().equals(Set.of(server));
+    public boolean isUpToDateOnlyOn(ServerName server) {
+        return upToDateServers().equals(Set.of(server));
     }
 
-    public Vm mirroredBy(RunRight holder) {
-        return withSecond(second.withMirror(Optional.of(holder)));
+    public Vm withMirror(RunRight mirror) {
+        return withPeerState(peerState.withMirror(Optional.of(mirror)));
     }
 
     /**
      * Who lends it disks: its own missed a write, and the guest goes on over its mirror's, which
      * alone are the newest.
      */
-    public Optional<RunRight> lender() {
-        return mirror().filter(holder -> isOnlyOn(holder.server()));
+    public Optional<RunRight> diskLender() {
+        return mirror().filter(mirror -> isUpToDateOnlyOn(mirror.server()));
     }
 
-    Vm borrowingFrom(RunRight holder) {
-        return withLegs(Set.of(holder.server())).mirroredBy(holder);
+    Vm withDisksBorrowedFrom(RunRight mirror) {
+        return withUpToDateServers(Set.of(mirror.server())).withMirror(mirror);
     }
 
     /** Until now its guest may have written there, or to what it borrows. */
-    Vm mayHaveWrittenOn(ServerName server) {
-        return lender().isPresent() ? this : newestOn(server);
+    Vm withPossibleWritesOn(ServerName server) {
+        return diskLender().isPresent() ? this : withUpToDateDisksOn(server);
     }
 
     /** Its copy is as good as ever, but gets no further write. */
-    public Vm unmirrored() {
-        return withSecond(second.withMirror(Optional.empty()));
+    public Vm withoutMirror() {
+        return withPeerState(peerState.withMirror(Optional.empty()));
     }
 
     // --- Its second server ---------------------------------------------------------------------
 
-    public Vm giveUp(RunRight right) {
-        return ending().contains(right)
+    public Vm withTerminatingReplica(RunRight runRight) {
+        return terminatingReplicas().contains(runRight)
                 ? this
-                : withEnding(Stream.concat(ending().stream(), Stream.of(right)).toList());
+                : withTerminatingReplicas(Stream.concat(terminatingReplicas().stream(), Stream.of(runRight)).toList());
     }
 
-    Vm ended(RunRight right) {
-        return withEnding(ending().stream().filter(r -> !r.equals(right)).toList());
+    Vm withoutTerminatingReplica(RunRight runRight) {
+        return withTerminatingReplicas(terminatingReplicas().stream().filter(replica -> !replica.equals(runRight)).toList());
     }
 
-    private Vm withEnding(List<RunRight> losers) {
-        return withSecond(second.withEnding(losers));
+    private Vm withTerminatingReplicas(List<RunRight> replicas) {
+        return withPeerState(peerState.withTerminatingReplicas(replicas));
     }
 
-    public Vm pursuing(int inARow, List<Refusal> refusals) {
-        return withSecond(second.withPursuit(new Pursuit(inARow, refusals)));
+    public Vm withSecondarySearch(int consecutiveFailures, List<PlacementRefusal> refusals) {
+        return withPeerState(peerState.withSecondarySearch(new SecondarySearch(consecutiveFailures, refusals)));
     }
 }

@@ -1,17 +1,18 @@
 package dev.belay.decision.vm.state;
 
-import dev.belay.decision.CopyStage;
+import dev.belay.model.WireName;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.Failover;
 import dev.belay.decision.Failover.Step;
-import dev.belay.decision.Proof;
-import dev.belay.decision.Remains;
-import dev.belay.model.Desired;
+import dev.belay.decision.FencingProof;
+import dev.belay.decision.OrphanedDisks;
+import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.GuardedEvent;
 import dev.belay.model.JournalEvent;
 import dev.belay.model.JournalGuard;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -23,22 +24,22 @@ import java.util.Optional;
 
 /** What happened to one VM, as stored for ever. */
 public sealed interface VmEvent extends JournalEvent {
-    record VmCreated(Instant at, VmSpec spec, Desired desired) implements VmEvent {}
+    record VmCreated(Instant at, VmSpec spec, DesiredState desired) implements VmEvent {}
 
     /**
      * The VM that was just created goes on with the mirrored disks of an earlier one.
      *
      * @param from that one's name, if it is another
      */
-    record DisksInherited(Instant at, Remains remains, Optional<VmName> from) implements VmEvent {}
+    record DisksInherited(Instant at, @WireName("remains") OrphanedDisks orphanedDisks, Optional<VmName> from) implements VmEvent {}
 
     /** It is as {@code spec} says from here on; a guest sees of that what was possible. */
     record SpecChanged(Instant at, VmSpec spec) implements VmEvent {}
 
-    record DesireChanged(Instant at, Desired desired, boolean deleting) implements VmEvent {}
+    @WireName("DesireChanged") record DesiredStateChanged(Instant at, DesiredState desired, boolean deleting) implements VmEvent {}
 
     /** The VM is to go on on this server; empty: wherever it is. */
-    record MoveAsked(Instant at, Optional<ServerName> to) implements VmEvent {}
+    @WireName("MoveAsked") record MigrationRequested(Instant at, Optional<ServerName> to) implements VmEvent {}
 
     /** The VM is to be powered off and reverted. */
     record RevertRequested(Instant at, VmSpec spec, boolean start) implements VmEvent {}
@@ -56,27 +57,27 @@ public sealed interface VmEvent extends JournalEvent {
 
     record DiskJobEnded(Instant at, DiskJob job) implements VmEvent {}
 
-    record LevelChanged(Instant at, Level level) implements VmEvent {}
+    record LevelChanged(Instant at, ProtectionLevel level) implements VmEvent {}
 
     /** A server is asked to take it; {@code refusals}: what others, or it, said before. */
-    record PlacementTried(Instant at, ServerName candidate, List<Refusal> refusals)
+    record PlacementTried(Instant at, ServerName candidate, List<PlacementRefusal> refusals)
             implements VmEvent {
         public PlacementTried {
             refusals = List.copyOf(refusals);
         }
     }
 
-    record NoServerFound(Instant at, List<Refusal> refusals) implements VmEvent {
+    record NoServerFound(Instant at, List<PlacementRefusal> refusals) implements VmEvent {
         public NoServerFound {
             refusals = List.copyOf(refusals);
         }
     }
 
     /** Who may run it from here on: the one test-and-set on which everything rests. */
-    record RightGranted(Instant at, RunRight right) implements VmEvent, GuardedEvent {
+    @WireName("RightGranted") record RunRightGranted(Instant at, @WireName("right") RunRight runRight) implements VmEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
-            return List.of(new JournalGuard.Grants(right.server(), right.incarnation()));
+            return List.of(new JournalGuard.Grants(runRight.server(), runRight.incarnation()));
         }
     }
 
@@ -84,23 +85,23 @@ public sealed interface VmEvent extends JournalEvent {
      * A server is asked to keep memory for the second of a pair, or to go on with the VM, or room
      * for a mirror.
      *
-     * @param instead what the raise begins with when that is not what the VM's level asks for
+     * @param firstStageOverride what the raise begins with when that is not what the VM's level asks for
      */
     record PairingTried(
-            Instant at, ServerName candidate, List<Refusal> refusals, Optional<CopyStage> instead)
+            Instant at, ServerName candidate, List<PlacementRefusal> refusals, @WireName("instead") Optional<SyncStage> firstStageOverride)
             implements VmEvent {
         public PairingTried {
             refusals = List.copyOf(refusals);
         }
 
-        public PairingTried(Instant at, ServerName candidate, List<Refusal> refusals) {
+        public PairingTried(Instant at, ServerName candidate, List<PlacementRefusal> refusals) {
             this(at, candidate, refusals, Optional.empty());
         }
     }
 
     /** It stays on one server for now. */
-    record NoPartnerFound(Instant at, List<Refusal> refusals) implements VmEvent {
-        public NoPartnerFound {
+    @WireName("NoPartnerFound") record NoPeerFound(Instant at, List<PlacementRefusal> refusals) implements VmEvent {
+        public NoPeerFound {
             refusals = List.copyOf(refusals);
         }
     }
@@ -110,11 +111,11 @@ public sealed interface VmEvent extends JournalEvent {
             implements VmEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
-            return List.of(grants(secondary));
+            return List.of(grantGuard(secondary));
         }
     }
 
-    record RaiseProgressed(Instant at, RunRight secondary, CopyStage stage, int percent)
+    @WireName("RaiseProgressed") record SyncProgressed(Instant at, RunRight secondary, SyncStage stage, int percent)
             implements VmEvent {}
 
     /** From here on both servers have all that the outside world has seen. */
@@ -122,28 +123,28 @@ public sealed interface VmEvent extends JournalEvent {
             implements VmEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
-            return List.of(grants(primary), grants(secondary));
+            return List.of(grantGuard(primary), grantGuard(secondary));
         }
     }
 
     /**
      * A pair that did not come to be is given up; the secondary is to be ended.
      *
-     * @param plain the primary need not be told: it is an ordinary replica already, or is to end
+     * @param skipSolo the primary need not be told: it is an ordinary replica already, or is to end
      *     too. Otherwise it is told to become one
      */
-    record PairEnded(Instant at, RunRight primary, RunRight secondary, String why, boolean plain)
+    @WireName("PairEnded") record PairAborted(Instant at, RunRight primary, RunRight secondary, @WireName("why") String reason, @WireName("plain") boolean skipSolo)
             implements VmEvent {}
 
     /**
      * From here on the holder's copy of the disks is as new as the primary's: no write is
      * acknowledged that has not reached both (safety.md 2).
      */
-    record MirrorReached(Instant at, RunRight primary, RunRight holder)
+    record MirrorReached(Instant at, RunRight primary, @WireName("holder") RunRight mirror)
             implements VmEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
-            return List.of(grants(primary), grants(holder));
+            return List.of(grantGuard(primary), grantGuard(mirror));
         }
     }
 
@@ -151,27 +152,27 @@ public sealed interface VmEvent extends JournalEvent {
      * The primary's own disks miss a write, which nobody was told is written: they are outdated,
      * and the guest goes on over the holder's copy.
      */
-    record OwnDiskLeft(Instant at, RunRight primary, RunRight holder, String why)
+    @WireName("OwnDiskLeft") record LocalDisksOutdated(Instant at, RunRight primary, @WireName("holder") RunRight mirror, @WireName("why") String reason)
             implements VmEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
-            return List.of(grants(primary), grants(holder));
+            return List.of(grantGuard(primary), grantGuard(mirror));
         }
     }
 
     /** The primary writes no more. Both copies have all that was acknowledged. */
-    record MirrorEnded(Instant at, RunRight primary, RunRight holder, String why)
+    record MirrorEnded(Instant at, RunRight primary, @WireName("holder") RunRight mirror, @WireName("why") String reason)
             implements VmEvent {}
 
     /**
      * Of two in lockstep one goes on and has the newest bytes from here on; the other one never
      * runs again (safety.md 5). Or the primary goes on without its mirror, likewise.
      */
-    record SoloGranted(Instant at, RunRight winner, RunRight loser, String why)
+    record SoloGranted(Instant at, RunRight winner, RunRight loser, @WireName("why") String reason)
             implements VmEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
-            return List.of(grants(winner));
+            return List.of(grantGuard(winner));
         }
     }
 
@@ -181,45 +182,45 @@ public sealed interface VmEvent extends JournalEvent {
      * Both servers of a pair are lost: the secondary is given up, and the VM starts anew from
      * either copy once it is proved that nothing of the primary runs.
      */
-    record PairLost(Instant at, RunRight primary, RunRight secondary, String why)
+    record PairLost(Instant at, RunRight primary, RunRight secondary, @WireName("why") String reason)
             implements VmEvent {}
 
     /** Nothing of a replica that lost or was given up runs any more. */
-    record LoserEnded(Instant at, RunRight right, String why) implements VmEvent {}
+    record LoserEnded(Instant at, @WireName("right") RunRight runRight, @WireName("why") String reason) implements VmEvent {}
 
-    record VmStarted(Instant at, RunRight right, String detail) implements VmEvent {}
+    record VmStarted(Instant at, @WireName("right") RunRight runRight, String detail) implements VmEvent {}
 
-    record StopBegan(Instant at, RunRight right, boolean kill, boolean elsewhere, String why)
+    record StopBegan(Instant at, @WireName("right") RunRight runRight, boolean kill, @WireName("elsewhere") boolean restartElsewhere, @WireName("why") String reason)
             implements VmEvent {}
 
     /** Nothing of this right runs any more; {@code failed}: against the user's wish. */
-    record ReplicaEnded(Instant at, RunRight right, String why, boolean failed)
+    record ReplicaEnded(Instant at, @WireName("right") RunRight runRight, @WireName("why") String reason, boolean failed)
             implements VmEvent {}
 
     /**
      * Nothing of this right runs any more, and its guest never did: the newest bytes are where they
      * were before. {@code failed}: against the user's wish.
      */
-    record StartFailed(Instant at, RunRight right, String why, boolean failed) implements VmEvent {}
+    record StartFailed(Instant at, @WireName("right") RunRight runRight, @WireName("why") String reason, boolean failed) implements VmEvent {}
 
     /** Its guest was shut down from inside, and stays off. */
-    record GuestSwitchedOff(Instant at, RunRight right) implements VmEvent {}
+    @WireName("GuestSwitchedOff") record GuestPoweredOff(Instant at, @WireName("right") RunRight runRight) implements VmEvent {}
 
     /**
      * Its guest runs and is of no use, or it stands and waits.
      *
-     * @param what for people; goes on from "web:"
+     * @param description for people; goes on from "web:"
      */
-    record TroubleBegan(Instant at, RunRight right, String what) implements VmEvent {}
+    @WireName("TroubleBegan") record ProblemBegan(Instant at, @WireName("right") RunRight runRight, @WireName("what") String description) implements VmEvent {}
 
     /** Its guest is well again. */
-    record TroubleEnded(Instant at, RunRight right) implements VmEvent {}
+    @WireName("TroubleEnded") record ProblemEnded(Instant at, @WireName("right") RunRight runRight) implements VmEvent {}
 
-    record BackOffBegan(Instant at, RunRight last, Duration pause) implements VmEvent {}
+    record BackOffBegan(Instant at, @WireName("last") RunRight lastRunRight, @WireName("pause") Duration delay) implements VmEvent {}
 
-    record VmSettled(Instant at, Epoch epoch) implements VmEvent {}
+    @WireName("VmSettled") record VmStabilized(Instant at, Epoch epoch) implements VmEvent {}
 
-    record FailoverBegan(Instant at, int number, String cause, RunRight lost, boolean fencing)
+    record FailoverBegan(Instant at, int number, String cause, @WireName("lost") RunRight lostReplica, boolean fencing)
             implements VmEvent {}
 
     record FailoverAdvanced(Instant at, List<Step> steps) implements VmEvent {
@@ -229,15 +230,15 @@ public sealed interface VmEvent extends JournalEvent {
     }
 
     /** The proof came: nothing of the lost right runs. */
-    record LossProved(Instant at, RunRight lost, Proof proof) implements VmEvent {}
+    record LossProved(Instant at, @WireName("lost") RunRight lostReplica, FencingProof proof) implements VmEvent {}
 
     record FailoverEnded(Instant at, Failover report) implements VmEvent {}
 
     record VmStopped(Instant at) implements VmEvent {}
 
-    record VmDeleted(Instant at, Epoch last) implements VmEvent {}
+    record VmDeleted(Instant at, @WireName("last") Epoch lastEpoch) implements VmEvent {}
 
-    private static JournalGuard grants(RunRight right) {
-        return new JournalGuard.Grants(right.server(), right.incarnation());
+    private static JournalGuard grantGuard(RunRight runRight) {
+        return new JournalGuard.Grants(runRight.server(), runRight.incarnation());
     }
 }

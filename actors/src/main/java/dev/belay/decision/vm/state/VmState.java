@@ -1,7 +1,8 @@
 package dev.belay.decision.vm.state;
 
-import dev.belay.decision.CopyStage;
-import dev.belay.decision.Remains;
+import dev.belay.model.WireName;
+import dev.belay.decision.SyncStage;
+import dev.belay.decision.OrphanedDisks;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
@@ -14,15 +15,15 @@ public sealed interface VmState {
     /**
      * There is no VM of this name; epochs of an earlier one are never used again.
      *
-     * @param remains of earlier ones, the latest first
+     * @param orphanedDisks of earlier ones, the latest first
      */
-    record Absent(Epoch last, List<Remains> remains) implements VmState {
+    record Absent(@WireName("last") Epoch lastEpoch, @WireName("remains") List<OrphanedDisks> orphanedDisks) implements VmState {
         public Absent {
-            remains = List.copyOf(remains);
+            orphanedDisks = List.copyOf(orphanedDisks);
         }
 
-        public Absent(Epoch last) {
-            this(last, List.of());
+        public Absent(Epoch lastEpoch) {
+            this(lastEpoch, List.of());
         }
     }
 
@@ -35,44 +36,44 @@ public sealed interface VmState {
     record Stopped(Vm vm) implements Present {}
 
     /** Should run, but no server can take it now. */
-    record Waiting(Vm vm, List<Refusal> refusals) implements Present {
+    record Waiting(Vm vm, List<PlacementRefusal> refusals) implements Present {
         public Waiting {
             refusals = List.copyOf(refusals);
         }
     }
 
     /** A server is asked to keep memory for it. */
-    record Placing(Vm vm, ServerName candidate, List<Refusal> refusals) implements Present {
+    record Placing(Vm vm, ServerName candidate, List<PlacementRefusal> refusals) implements Present {
         public Placing {
             refusals = List.copyOf(refusals);
         }
     }
 
     /** A server has the right to run it and was told to start it. */
-    record Starting(Vm vm, RunRight right) implements Present {}
+    record Starting(Vm vm, @WireName("right") RunRight runRight) implements Present {}
 
     /** Runs. */
-    record Running(Vm vm, RunRight right) implements Present {}
+    record Running(Vm vm, @WireName("right") RunRight runRight) implements Present {}
 
     /**
      * Runs, and a second server is asked to keep memory for a copy of it.
      *
-     * @param first what the raise begins with
+     * @param firstStage what the raise begins with
      */
     record Pairing(
-            Vm vm, RunRight right, ServerName candidate, List<Refusal> refusals, CopyStage first)
+            Vm vm, @WireName("right") RunRight runRight, ServerName candidate, List<PlacementRefusal> refusals, @WireName("first") SyncStage firstStage)
             implements Present {
         public Pairing {
             refusals = List.copyOf(refusals);
         }
 
         /** For what the VM's level asks for. */
-        public Pairing(Vm vm, RunRight right, ServerName candidate, List<Refusal> refusals) {
-            this(vm, right, candidate, refusals, vm.first());
+        public Pairing(Vm vm, RunRight runRight, ServerName candidate, List<PlacementRefusal> refusals) {
+            this(vm, runRight, candidate, refusals, vm.firstSyncStage());
         }
 
         public PairPurpose purpose() {
-            return first.purpose();
+            return firstStage.purpose();
         }
     }
 
@@ -80,7 +81,7 @@ public sealed interface VmState {
      * Runs on the primary, and the secondary gets its disks, its memory or both. The secondary is
      * worth nothing yet (safety.md 22).
      */
-    record Copying(Vm vm, RunRight primary, RunRight secondary, CopyStage stage, int percent)
+    record Syncing(Vm vm, RunRight primary, RunRight secondary, SyncStage stage, int percent)
             implements Present {
         public PairPurpose purpose() {
             return stage.purpose();
@@ -94,14 +95,14 @@ public sealed interface VmState {
     record GoingSolo(Vm vm, RunRight winner, RunRight loser) implements Present {}
 
     /** Is being stopped; what follows depends on what the user desires by then. */
-    record Stopping(Vm vm, RunRight right, boolean kill, boolean elsewhere) implements Present {}
+    record Stopping(Vm vm, @WireName("right") RunRight runRight, boolean kill, @WireName("elsewhere") boolean restartElsewhere) implements Present {}
 
     /** Its server is lost: it waits for the proof that nothing runs there any more. */
-    record FailingOver(Vm vm, RunRight lost) implements Present {}
+    record FailingOver(Vm vm, @WireName("lost") RunRight lostReplica) implements Present {}
 
     /**
-     * Failed to run and starts again on the same server after a pause. {@code last}: what ran, and
+     * Failed to run and starts again on the same server after a pause. {@code lastRunRight}: what ran, and
      * runs no more.
      */
-    record BackingOff(Vm vm, RunRight last, Duration pause) implements Present {}
+    record BackingOff(Vm vm, @WireName("last") RunRight lastRunRight, @WireName("pause") Duration delay) implements Present {}
 }

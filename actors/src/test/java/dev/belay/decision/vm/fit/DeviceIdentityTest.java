@@ -21,11 +21,11 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class DeviceIdentityTest {
-    private static final VmSpec NONE = VmSpec.of(new VmName("web"), 64);
+    private static final VmSpec NO_DEVICES = VmSpec.of(new VmName("web"), 64);
 
     /** Takes device names, whose prefixes br, cd and sata select the type. */
-    private static VmSpec file(String... names) {
-        return NONE.withNics(
+    private static VmSpec specWith(String... names) {
+        return NO_DEVICES.withNics(
                         Stream.of(names)
                                 .filter(name -> name.startsWith("br"))
                                 .map(name -> new NicSpec(name, "", Optional.empty()))
@@ -52,10 +52,10 @@ class DeviceIdentityTest {
                                 .toList());
     }
 
-    private static VmSpec apply(VmSpec now, VmSpec wish) {
-        var settled = DeviceIdentity.settle(wish, now, number -> "mac" + number);
-        assertThat(DeviceIdentity.faults(settled, now)).isEmpty();
-        return settled;
+    private static VmSpec applyChange(VmSpec current, VmSpec requested) {
+        var resolved = DeviceIdentity.resolve(requested, current, number -> "mac" + number);
+        assertThat(DeviceIdentity.validate(resolved, current)).isEmpty();
+        return resolved;
     }
 
     private static Map<String, Integer> slots(VmSpec spec) {
@@ -63,13 +63,13 @@ class DeviceIdentityTest {
                 .collect(Collectors.toMap(Slots.Device::id, device -> device.slotIn(spec)));
     }
 
-    private static String warnings(VmSpec now, VmSpec wish) {
-        return String.join(" ", DeviceIdentity.warnings(wish, apply(now, wish), now));
+    private static String warnings(VmSpec current, VmSpec requested) {
+        return String.join(" ", DeviceIdentity.warnings(requested, applyChange(current, requested), current));
     }
 
     @Test
-    void aNewVmHasTheLayoutOfEarlierReleasesAndStoresNothingNew() {
-        var vm = apply(NONE, file("sata0", "data", "cd0", "br0", "br0"));
+    void newVmKeepsLegacyLayoutWithoutStoringSlotsOrBootOrder() {
+        var vm = applyChange(NO_DEVICES, specWith("sata0", "data", "cd0", "br0", "br0"));
 
         assertThat(slots(vm))
                 .isEqualTo(Map.of("sata0", 0, "data", 1, "cd0", 1, "mac0", 0, "mac1", 1));
@@ -78,83 +78,83 @@ class DeviceIdentityTest {
     }
 
     @Test
-    void aReattachedBootDiskGetsItsSlotBackAndBoots() {
-        var vm = file("root", "data");
-        var again = apply(apply(vm, file("data")), file("data", "root"));
+    void reattachedBootDiskRegainsSlotAndBoots() {
+        var vm = specWith("root", "data");
+        var reattached = applyChange(applyChange(vm, specWith("data")), specWith("data", "root"));
 
-        assertThat(warnings(vm, file("data"))).contains("'root' is detached");
-        assertThat(slots(again)).isEqualTo(slots(vm));
-        assertThat(BootOrder.diskName(again)).contains("root");
+        assertThat(warnings(vm, specWith("data"))).contains("'root' is detached");
+        assertThat(slots(reattached)).isEqualTo(slots(vm));
+        assertThat(BootOrder.diskName(reattached)).contains("root");
     }
 
     @Test
-    void onlyReplacingOrReorderingDisksSelectsAnotherBootDisk() {
-        var vm = file("root", "data");
+    void bootDiskChangesOnlyWhenDisksAreReplacedOrReordered() {
+        var vm = specWith("root", "data");
 
-        assertThat(warnings(vm, file("root", "data", "new"))).isEmpty();
-        assertThat(warnings(vm, file("new", "root", "data"))).contains("still 'root'");
-        assertThat(warnings(vm, file("new", "data"))).contains("now 'new'");
-        assertThat(warnings(vm, file("data", "root"))).contains("now 'data'");
+        assertThat(warnings(vm, specWith("root", "data", "new"))).isEmpty();
+        assertThat(warnings(vm, specWith("new", "root", "data"))).contains("still 'root'");
+        assertThat(warnings(vm, specWith("new", "data"))).contains("now 'new'");
+        assertThat(warnings(vm, specWith("data", "root"))).contains("now 'data'");
     }
 
     @Test
-    void aNicAddedAfterTheFirstWasRemovedGetsTheFreeAddress() {
-        var vm = apply(NONE, file("br0", "br0"));
-        var second = vm.nics().getLast();
-        var removed = apply(vm, vm.withNics(List.of(second)));
+    void addedNicReusesMacOfRemovedNic() {
+        var vm = applyChange(NO_DEVICES, specWith("br0", "br0"));
+        var secondNic = vm.nics().getLast();
+        var afterRemoval = applyChange(vm, vm.withNics(List.of(secondNic)));
 
-        var added = apply(removed, removed.withNics(List.of(second, second.withMac(""))));
+        var afterAddition = applyChange(afterRemoval, afterRemoval.withNics(List.of(secondNic, secondNic.withMac(""))));
 
-        assertThat(added.nics()).map(NicSpec::mac).containsExactly("mac1", "mac0");
-        assertThat(slots(added)).isEqualTo(slots(vm));
+        assertThat(afterAddition.nics()).map(NicSpec::mac).containsExactly("mac1", "mac0");
+        assertThat(slots(afterAddition)).isEqualTo(slots(vm));
     }
 
     @Test
-    void aNicOnAnotherBridgeKeepsItsAddressAndAnAmbiguousRemovalIsReported() {
-        var vm = apply(NONE, file("br0", "br0"));
+    void keepsMacOnBridgeChangeAndWarnsAboutAmbiguousNicRemoval() {
+        var vm = applyChange(NO_DEVICES, specWith("br0", "br0"));
 
-        assertThat(apply(vm, file("br1", "br0")).nics())
+        assertThat(applyChange(vm, specWith("br1", "br0")).nics())
                 .map(NicSpec::mac)
                 .containsExactly("mac0", "mac1");
-        assertThat(warnings(vm, file("br0"))).contains("mac1 was removed");
+        assertThat(warnings(vm, specWith("br0"))).contains("mac1 was removed");
     }
 
     @Test
-    void aRevertBringsBackTheBootDiskAndMovesNoOtherDevice() {
-        var saved = file("sata0", "sata1", "cd0");
-        var now = apply(saved, file("sata1", "cd0").withBootOrder(List.of("sata1")));
+    void revertRestoresBootDiskWithoutMovingOtherDevices() {
+        var backupSpec = specWith("sata0", "sata1", "cd0");
+        var current = applyChange(backupSpec, specWith("sata1", "cd0").withBootOrder(List.of("sata1")));
 
-        var reverted = DeviceIdentity.reverted(now.withDisks(saved.disks()), now, saved);
+        var reverted = DeviceIdentity.resolveForRevert(current.withDisks(backupSpec.disks()), current, backupSpec);
 
-        assertThat(slots(reverted)).isEqualTo(slots(saved));
+        assertThat(slots(reverted)).isEqualTo(slots(backupSpec));
         assertThat(BootOrder.diskName(reverted)).contains("sata0");
     }
 
     @Test
-    void addingOrRemovingADeviceChangesNoOtherAndRepeatingItChangesNothing() {
+    void addingOrRemovingDeviceIsIdempotentAndAffectsNoOtherDevice() {
         var random = new Random(74);
-        var pool =
+        var possibleNames =
                 List.of(
                         "a", "b", "c", "sata0", "sata1", "sata2", "cd0", "cd1", "cd2", "br0", "br1",
                         "br2", "br3");
         var names = new ArrayList<>(List.of("root"));
-        var vm = file("root");
+        var vm = specWith("root");
         for (int step = 0; step < 200; step++) {
-            var name = pool.get(random.nextInt(pool.size()));
+            var name = possibleNames.get(random.nextInt(possibleNames.size()));
             boolean removed = names.remove(name);
             if (!removed) {
                 names.add(random.nextInt(names.size() + 1), name);
             }
-            var wish = file(names.toArray(String[]::new));
-            var next = apply(vm, wish);
+            var requested = specWith(names.toArray(String[]::new));
+            var next = applyChange(vm, requested);
 
-            var larger = removed ? vm : next;
-            var smaller = removed ? next : vm;
-            assertThat(slots(larger)).containsAllEntriesOf(slots(smaller));
-            assertThat(smaller.nics()).isSubsetOf(larger.nics());
+            var withDevice = removed ? vm : next;
+            var withoutDevice = removed ? next : vm;
+            assertThat(slots(withDevice)).containsAllEntriesOf(slots(withoutDevice));
+            assertThat(withoutDevice.nics()).isSubsetOf(withDevice.nics());
             assertThat(BootOrder.diskName(next)).contains("root");
-            assertThat(apply(next, wish)).isEqualTo(next);
-            assertThat(apply(next, next)).isEqualTo(next);
+            assertThat(applyChange(next, requested)).isEqualTo(next);
+            assertThat(applyChange(next, next)).isEqualTo(next);
             vm = next;
         }
     }

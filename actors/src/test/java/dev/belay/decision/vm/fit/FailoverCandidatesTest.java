@@ -7,16 +7,16 @@ import static dev.belay.decision.Samples.E7;
 import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
-import static dev.belay.decision.Samples.MEMORY;
+import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.QEMU;
-import static dev.belay.decision.Samples.RIGHT;
-import static dev.belay.decision.Samples.SECONDARY;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.copied;
-import static dev.belay.decision.Samples.paired;
-import static dev.belay.decision.Samples.view;
-import static dev.belay.decision.Samples.wanted;
+import static dev.belay.decision.Samples.mirroredVm;
+import static dev.belay.decision.Samples.lockstepVm;
+import static dev.belay.decision.Samples.upServer;
+import static dev.belay.decision.Samples.enabledVm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision;
@@ -25,19 +25,19 @@ import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.vm.fit.FailoverCandidates.Candidate;
-import dev.belay.decision.vm.life.VmLife;
-import dev.belay.decision.vm.life.VmPending;
+import dev.belay.decision.vm.life.VmStateMachine;
+import dev.belay.decision.vm.life.VmPendingActions;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmHistory;
+import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.BackingOff;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.decision.vm.words.Explanation;
-import dev.belay.decision.vm.words.Explanation.Protection;
-import dev.belay.model.Desired;
+import dev.belay.decision.vm.words.VmExplanation;
+import dev.belay.decision.vm.words.VmExplanation.Protection;
+import dev.belay.model.DesiredState;
 import dev.belay.model.DiskKind;
 import dev.belay.model.Epoch;
 import dev.belay.model.RunRight;
@@ -50,8 +50,8 @@ import org.junit.jupiter.api.Test;
 
 /** Which VMs a server may have to take, and what comes of what it lacks for them. */
 class FailoverCandidatesTest {
-    private static final Present RUNNING = new Running(wanted(), RIGHT);
-    private static final ServerView WITHOUT_BRIDGE =
+    private static final Present RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
+    private static final ServerView BETA_WITHOUT_BRIDGE =
             new ServerView(
                     BETA,
                     I1,
@@ -73,98 +73,98 @@ class FailoverCandidatesTest {
                 .toList();
     }
 
-    private static Present sharing(VmName name, boolean runs) {
+    private static Present vmWithSharedDisk(VmName name, boolean running) {
         var vm =
-                Vm.created(Samples.spec(name, DiskKind.SHARED), Desired.RUNNING, Epoch.NONE).at(E7);
-        return runs
+                Vm.create(Samples.spec(name, DiskKind.SHARED), DesiredState.RUNNING, Epoch.NONE).with(E7);
+        return running
                 ? new Running(vm, new RunRight(name, E7, ALPHA, I2))
                 : new Waiting(vm, List.of());
     }
 
     @Test
-    void aServerLooksAtWhatRunsElsewhereAndCouldComeToIt() {
+    void listsVmsThatCouldFailOverToServer() {
         assertThat(candidates(BETA, RUNNING)).containsExactly(WEB);
         assertThat(candidates(ALPHA, RUNNING)).isEmpty();
-        assertThat(candidates(ALPHA, new BackingOff(wanted(), RIGHT, Duration.ofSeconds(1))))
+        assertThat(candidates(ALPHA, new BackingOff(enabledVm(), ALPHA_REPLICA, Duration.ofSeconds(1))))
                 .containsExactly(WEB);
-        assertThat(candidates(BETA, new VmState.Stopped(Samples.vm(Desired.STOPPED)))).isEmpty();
-        assertThat(candidates(BETA, new Running(copied().newestOn(ALPHA), RIGHT)))
+        assertThat(candidates(BETA, new VmState.Stopped(Samples.vm(DesiredState.STOPPED)))).isEmpty();
+        assertThat(candidates(BETA, new Running(mirroredVm().withUpToDateDisksOn(ALPHA), ALPHA_REPLICA)))
                 .as("its disks are not there")
                 .isEmpty();
         assertThat(
                         candidates(
                                 BETA,
                                 new VmState.Lockstep(
-                                        paired().at(E8).newestOn(ALPHA, BETA), RIGHT, SECONDARY)))
+                                        lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA, BETA_REPLICA)))
                 .as("it has it already")
                 .isEmpty();
     }
 
     @Test
-    void aDiskThatAnotherVmHasIsToldWithItsName() {
-        var first = sharing(new VmName("first"), true);
-        var second = sharing(new VmName("second"), false);
+    void diskConflictMessageIdentifiesOtherVm() {
+        var runningVm = vmWithSharedDisk(new VmName("first"), true);
+        var waitingVm = vmWithSharedDisk(new VmName("second"), false);
 
-        assertThat(FailoverCandidates.of(BETA, List.of(first, second)))
+        assertThat(FailoverCandidates.of(BETA, List.of(runningVm, waitingVm)))
                 .filteredOn(candidate -> candidate.vm().name().value().equals("second"))
-                .flatExtracting(Candidate::taken)
+                .flatExtracting(Candidate::diskConflicts)
                 .singleElement()
                 .asString()
                 .contains("VM 'first'", "already using the file");
-        assertThat(FailoverCandidates.of(BETA, List.of(first, second)))
+        assertThat(FailoverCandidates.of(BETA, List.of(runningVm, waitingVm)))
                 .filteredOn(candidate -> candidate.vm().name().value().equals("first"))
-                .flatExtracting(Candidate::taken)
+                .flatExtracting(Candidate::diskConflicts)
                 .isEmpty();
     }
 
     @Test
-    void whatTheOnlyOtherServerLacksIsNamedAndNotCalledProtected() {
-        var now = context(view(ALPHA, I2, 4096), WITHOUT_BRIDGE);
+    void vmIsDegradedWhenFailoverTargetLacksPrerequisite() {
+        var context = context(upServer(ALPHA, I2, 4096), BETA_WITHOUT_BRIDGE);
 
-        assertThat(Explanation.protection(RUNNING, now.view())).isEqualTo(Protection.DEGRADED);
-        assertThat(Explanation.of(RUNNING, now.view()))
+        assertThat(VmExplanation.protection(RUNNING, context.view())).isEqualTo(Protection.DEGRADED);
+        assertThat(VmExplanation.of(RUNNING, context.view()))
                 .contains("beta: This server has no bridge 'br7'");
     }
 
     @Test
-    void itIsNotStartedWhereSomethingIsMissing() {
-        var now = context(view(ALPHA, I2, MEMORY), WITHOUT_BRIDGE);
+    void skipsServerWithMissingPrerequisite() {
+        var context = context(upServer(ALPHA, I2, MEMORY_MIB), BETA_WITHOUT_BRIDGE);
 
-        assertThat(VmLife.decide(new Waiting(wanted(), List.of()), now, new VmInput.Tick()))
+        assertThat(VmStateMachine.decide(new Waiting(enabledVm(), List.of()), context, new VmInput.Tick()))
                 .isInstanceOfSatisfying(
                         Decision.Accepted.class,
                         accepted ->
                                 assertThat(accepted.actions())
                                         .isEqualTo(
-                                                List.of(new VmAction.Reserve(ALPHA, E8, MEMORY))));
+                                                List.of(new VmAction.Reserve(ALPHA, E8, MEMORY_MIB))));
     }
 
     /** It would give it back, and be asked again: two events a second for as long as that lasts. */
     @Test
-    void aServerThatStartedAnewIsNotAskedToKeepMemoryForWhatRanBefore() {
-        var keep = new VmAction.Reserve(ALPHA, E7, MEMORY);
+    void doesNotRenewReservationOnNewIncarnation() {
+        var reserve = new VmAction.Reserve(ALPHA, E7, MEMORY_MIB);
 
-        assertThat(VmPending.pending(RUNNING, context(view(ALPHA, I2, 0))::view)).contains(keep);
-        assertThat(VmPending.pending(RUNNING, context(view(ALPHA, Samples.I3, 0))::view))
-                .doesNotContain(keep)
-                .contains(new VmAction.AskStanding(ALPHA, I2));
+        assertThat(VmPendingActions.pendingActions(RUNNING, context(upServer(ALPHA, I2, 0))::view)).contains(reserve);
+        assertThat(VmPendingActions.pendingActions(RUNNING, context(upServer(ALPHA, Samples.I3, 0))::view))
+                .doesNotContain(reserve)
+                .contains(new VmAction.CheckIncarnation(ALPHA, I2));
     }
 
     @Test
-    void whyItFailedIsToldUntilItStartsAgain() {
+    void reportsLastFailureUntilNextStart() {
         VmState failed =
-                VmHistory.apply(RUNNING, new VmEvent.StartFailed(AT, RIGHT, "no base.img", true));
+                VmEventHandler.apply(RUNNING, new VmEvent.StartFailed(AT, ALPHA_REPLICA, "no base.img", true));
         failed =
-                VmHistory.apply(failed, new VmEvent.BackOffBegan(AT, RIGHT, Duration.ofSeconds(2)));
-        assertThat(Explanation.of(failed, context().view()))
+                VmEventHandler.apply(failed, new VmEvent.BackOffBegan(AT, ALPHA_REPLICA, Duration.ofSeconds(2)));
+        assertThat(VmExplanation.of(failed, context().view()))
                 .contains("Failed on server alpha", "no base.img", " 2 s");
 
-        var waiting = VmHistory.apply(failed, new VmEvent.NoServerFound(AT, List.of()));
-        assertThat(Explanation.of(waiting, context().view()))
+        var waiting = VmEventHandler.apply(failed, new VmEvent.NoServerFound(AT, List.of()));
+        assertThat(VmExplanation.of(waiting, context().view()))
                 .endsWith("Last failure: no base.img.");
         assertThat(
-                        Explanation.of(
-                                VmHistory.apply(waiting, new VmEvent.RightGranted(AT, RIGHT)),
+                        VmExplanation.of(
+                                VmEventHandler.apply(waiting, new VmEvent.RunRightGranted(AT, ALPHA_REPLICA)),
                                 context().view()))
                 .doesNotContain("no base.img");
     }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.model.Desired;
+import dev.belay.model.DesiredState;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
@@ -17,36 +17,36 @@ import org.junit.jupiter.api.Test;
 
 /** Who is in the way of whom. */
 class ResourceConflictsTest {
-    private static final VmName OTHER = new VmName("other");
+    private static final VmName OTHER_VM = new VmName("other");
 
-    private static Vm withDataOn(VmName name, String server) {
+    private static Vm vmWithLocalDisk(VmName name, String server) {
         var disk = new DiskSpec("data", DiskKind.LOCAL, Optional.of("/srv/data.raw"), "raw", 0);
-        return Vm.created(
-                        VmSpec.of(name, 128).withDisks(List.of(disk)), Desired.RUNNING, Epoch.NONE)
-                .newestOn(new ServerName(server));
+        return Vm.create(
+                        VmSpec.of(name, 128).withDisks(List.of(disk)), DesiredState.RUNNING, Epoch.NONE)
+                .withUpToDateDisksOn(new ServerName(server));
     }
 
     @Test
-    void aVmThatIsToStartAgainHasItsLocalDiskWhereItRan() {
-        var own = withDataOn(new VmName("own"), "alpha");
+    void localDiskConflictsWithWaitingVmOnlyOnSameServer() {
+        var vm = vmWithLocalDisk(new VmName("own"), "alpha");
 
-        assertThat(ResourceConflicts.borrower(own, List.of(waiting("bravo")))).isEmpty();
-        assertThat(ResourceConflicts.borrower(own, List.of(waiting("alpha")))).contains(OTHER);
+        assertThat(ResourceConflicts.findVmUsingDisksOf(vm, List.of(otherWaitingVm("bravo")))).isEmpty();
+        assertThat(ResourceConflicts.findVmUsingDisksOf(vm, List.of(otherWaitingVm("alpha")))).contains(OTHER_VM);
     }
 
-    private static Waiting waiting(String server) {
-        return new Waiting(withDataOn(OTHER, server), List.of());
+    private static Waiting otherWaitingVm(String server) {
+        return new Waiting(vmWithLocalDisk(OTHER_VM, server), List.of());
     }
 
     @Test
-    void twoSpellingsOfAPathAreOneFile() {
-        var own = withDataOn(new VmName("own"), "alpha").spec();
+    void detectsConflictBetweenEquivalentPaths() {
+        var spec = vmWithLocalDisk(new VmName("own"), "alpha").spec();
         for (var path : List.of("/srv//./data.raw", "/../tmp/../srv/data.raw", "/srv/x/data.raw")) {
-            var other =
-                    VmSpec.of(OTHER, 128).withDisks(List.of(own.disks().getFirst().withPath(path)));
+            var otherSpec =
+                    VmSpec.of(OTHER_VM, 128).withDisks(List.of(spec.disks().getFirst().withPath(path)));
             assertThat(
-                            ResourceConflicts.faults(
-                                    own, List.of(ResourceConflicts.Other.of(other)), VmName::value))
+                            ResourceConflicts.validate(
+                                    spec, List.of(ResourceConflicts.VmResources.of(otherSpec)), VmName::value))
                     .as(path)
                     .hasSize(path.contains("/x/") ? 0 : 1);
         }

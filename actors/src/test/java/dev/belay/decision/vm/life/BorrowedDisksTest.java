@@ -3,23 +3,23 @@ package dev.belay.decision.vm.life;
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
-import static dev.belay.decision.Samples.BOTH;
+import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.E8;
-import static dev.belay.decision.Samples.EMPTYING_BETA;
+import static dev.belay.decision.Samples.EVACUATING_BETA;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
 import static dev.belay.decision.Samples.MIRROR_ADDRESS;
-import static dev.belay.decision.Samples.ONLY_BETA;
-import static dev.belay.decision.Samples.RIGHT;
-import static dev.belay.decision.Samples.SECONDARY;
+import static dev.belay.decision.Samples.ONLY_BETA_UP;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.TARGET_ADDRESS;
-import static dev.belay.decision.Samples.after;
+import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.copied;
-import static dev.belay.decision.Samples.view;
+import static dev.belay.decision.Samples.mirroredVm;
+import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.CopyStage;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.VmAction;
@@ -28,15 +28,15 @@ import dev.belay.decision.VmInput.Cause;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.state.VmState.Copying;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Placing;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Stopping;
-import dev.belay.decision.vm.words.Explanation;
-import dev.belay.decision.vm.words.Explanation.Protection;
+import dev.belay.decision.vm.words.VmExplanation;
+import dev.belay.decision.vm.words.VmExplanation.Protection;
 import dev.belay.model.JournalGuard;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.PairPurpose;
 import java.util.List;
 import java.util.Optional;
@@ -45,132 +45,132 @@ import org.junit.jupiter.api.Test;
 /** A VM on alpha whose disk there fails, in examples; beta has the copy. */
 class BorrowedDisksTest {
     private static final Running MIRRORED =
-            new Running(copied().at(E8).mirroredBy(SECONDARY).newestOn(ALPHA), RIGHT);
-    private static final VmInput FAILED = new VmInput.DiskFailed(RIGHT, "root", "EIO");
+            new Running(mirroredVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
+    private static final VmInput DISK_FAILED = new VmInput.DiskFailed(ALPHA_REPLICA, "root", "EIO");
     private static final VmInput TICK = new VmInput.Tick();
-    private static final VmInput SENT = new VmInput.GuestSent(RIGHT, SECONDARY);
-    private static final VmAction BORROW = new VmAction.BorrowDisks(RIGHT, SECONDARY);
+    private static final VmInput GUEST_TRANSFERRED = new VmInput.GuestSent(ALPHA_REPLICA, BETA_REPLICA);
+    private static final VmAction BORROW_DISKS = new VmAction.BorrowDisks(ALPHA_REPLICA, BETA_REPLICA);
 
-    private static Accepted<VmEvent, VmAction> accepted(VmState state, Context now, VmInput input) {
-        var decision = VmLife.decide(state, now, input);
+    private static Accepted<VmEvent, VmAction> assertAccepted(VmState state, VmDecisionContext context, VmInput input) {
+        var decision = VmStateMachine.decide(state, context, input);
         assertThat(decision).as("%s on %s", input, state).isInstanceOf(Accepted.class);
         var accepted = (Accepted<VmEvent, VmAction>) decision;
-        VmRules.check(state, input, accepted);
+        VmDecisionInvariants.check(state, input, accepted);
         return accepted;
     }
 
-    private static VmState hears(VmState state, Context now, VmInput input) {
-        return after(state, accepted(state, now, input).events());
+    private static VmState stateAfter(VmState state, VmDecisionContext context, VmInput input) {
+        return applyEvents(state, assertAccepted(state, context, input).events());
     }
 
-    private static VmState hears(VmState state, VmInput input) {
-        return hears(state, BOTH, input);
+    private static VmState stateAfter(VmState state, VmInput input) {
+        return stateAfter(state, BOTH_UP, input);
     }
 
-    private static Running borrowing() {
-        return (Running) hears(MIRRORED, FAILED);
+    private static Running borrowingState() {
+        return (Running) stateAfter(MIRRORED, DISK_FAILED);
     }
 
-    private static Copying following() {
-        return (Copying) hears(borrowing(), TICK);
+    private static Syncing migratingState() {
+        return (Syncing) stateAfter(borrowingState(), TICK);
     }
 
-    private static void assertIgnored(VmState state, Context now, VmInput input) {
-        assertThat(VmLife.decide(state, now, input)).isInstanceOf(Ignored.class);
+    private static void assertIgnored(VmState state, VmDecisionContext context, VmInput input) {
+        assertThat(VmStateMachine.decide(state, context, input)).isInstanceOf(Ignored.class);
     }
 
     /** Its own disk is outdated before the guest hears that anything is written (safety.md 2). */
     @Test
-    void itGoesOnOverTheCopyOnceTheJournalSaysSo() {
-        var decision = accepted(MIRRORED, BOTH, FAILED);
-        var left = new VmEvent.OwnDiskLeft(AT, RIGHT, SECONDARY, "disk root failed: EIO");
-        assertThat(decision.events()).containsExactly(left);
-        assertThat(decision.actions()).containsExactly(BORROW);
-        assertThat(left.guards())
+    void borrowsMirrorDisksAfterLocalCopyIsMarkedOutdated() {
+        var decision = assertAccepted(MIRRORED, BOTH_UP, DISK_FAILED);
+        var outdated = new VmEvent.LocalDisksOutdated(AT, ALPHA_REPLICA, BETA_REPLICA, "disk root failed: EIO");
+        assertThat(decision.events()).containsExactly(outdated);
+        assertThat(decision.actions()).containsExactly(BORROW_DISKS);
+        assertThat(outdated.guards())
                 .containsExactly(
                         new JournalGuard.Grants(ALPHA, I2), new JournalGuard.Grants(BETA, I1));
-        assertThat(borrowing().vm().legs()).containsExactly(BETA);
-        assertThat(VmPending.pending(borrowing())).contains(BORROW);
-        assertThat(Explanation.of(borrowing(), BOTH.view()))
+        assertThat(borrowingState().vm().upToDateServers()).containsExactly(BETA);
+        assertThat(VmPendingActions.pendingActions(borrowingState())).contains(BORROW_DISKS);
+        assertThat(VmExplanation.of(borrowingState(), BOTH_UP.view()))
                 .contains("without its local disk copy", "mirror on server beta");
-        assertThat(Explanation.protection(borrowing(), BOTH.view())).isEqualTo(Protection.DEGRADED);
+        assertThat(VmExplanation.protection(borrowingState(), BOTH_UP.view())).isEqualTo(Protection.DEGRADED);
     }
 
     @Test
-    void aDiskThatIsOnlySilentIsLeftToo() {
-        assertThat(hears(MIRRORED, new VmInput.DiskSilent(RIGHT, "no answer")))
-                .isEqualTo(borrowing());
+    void borrowsMirrorDisksWhenLocalDiskStalls() {
+        assertThat(stateAfter(MIRRORED, new VmInput.DiskStalled(ALPHA_REPLICA, "no answer")))
+                .isEqualTo(borrowingState());
         // The guest may go on when it answers; there is nothing else for it.
         assertIgnored(
-                new Running(copied(), RIGHT), BOTH, new VmInput.DiskSilent(RIGHT, "no answer"));
+                new Running(mirroredVm(), ALPHA_REPLICA), BOTH_UP, new VmInput.DiskStalled(ALPHA_REPLICA, "no answer"));
     }
 
     @Test
-    void whatItsOwnDiskSaysAfterwardsIsNoNews() {
-        assertIgnored(borrowing(), BOTH, FAILED);
-        assertIgnored(following(), BOTH, FAILED);
+    void ignoresFurtherLocalDiskFailures() {
+        assertIgnored(borrowingState(), BOTH_UP, DISK_FAILED);
+        assertIgnored(migratingState(), BOTH_UP, DISK_FAILED);
     }
 
     @Test
-    void itFollowsItsDisks() {
-        var decision = accepted(borrowing(), BOTH, TICK);
+    void migratesToMirrorServer() {
+        var decision = assertAccepted(borrowingState(), BOTH_UP, TICK);
         assertThat(decision.actions())
                 .contains(new VmAction.Reserve(BETA, E8, 1024))
                 .anyMatch(action ->
-                        action instanceof VmAction.PrepareSecondary to
-                                && to.secondary().equals(SECONDARY)
-                                && to.purpose() == PairPurpose.MIGRATION);
-        assertThat(following().stage()).isEqualTo(CopyStage.MIGRATION);
-        assertIgnored(following(), BOTH, new VmInput.SecondaryReady(SECONDARY, MIRROR_ADDRESS));
+                        action instanceof VmAction.PrepareSecondary prepare
+                                && prepare.secondary().equals(BETA_REPLICA)
+                                && prepare.purpose() == PairPurpose.MIGRATION);
+        assertThat(migratingState().stage()).isEqualTo(SyncStage.MIGRATION);
+        assertIgnored(migratingState(), BOTH_UP, new VmInput.SecondaryReady(BETA_REPLICA, MIRROR_ADDRESS));
         assertThat(
-                        accepted(
-                                        following(),
-                                        BOTH,
-                                        new VmInput.SecondaryReady(SECONDARY, TARGET_ADDRESS))
+                        assertAccepted(
+                                        migratingState(),
+                                        BOTH_UP,
+                                        new VmInput.SecondaryReady(BETA_REPLICA, TARGET_ADDRESS))
                                 .actions())
-                .containsExactly(new VmAction.RaisePair(RIGHT, SECONDARY, TARGET_ADDRESS));
-        var there = (GoingSolo) hears(following(), SENT);
-        assertThat(there.winner()).isEqualTo(SECONDARY);
-        assertThat(there.vm().legs()).containsExactly(BETA);
-        assertThat(there.vm().mirror()).isEmpty();
+                .containsExactly(new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, TARGET_ADDRESS));
+        var solo = (GoingSolo) stateAfter(migratingState(), GUEST_TRANSFERRED);
+        assertThat(solo.winner()).isEqualTo(BETA_REPLICA);
+        assertThat(solo.vm().upToDateServers()).containsExactly(BETA);
+        assertThat(solo.vm().mirror()).isEmpty();
     }
 
     /** The copy there is its only disk. */
     @Test
-    void whatKeepsItsDisksIsNotGivenUpWithATry() {
-        var failed = new VmInput.RaiseFailed(RIGHT, SECONDARY, "no bridge br0");
-        var decision = accepted(following(), BOTH, failed);
+    void keepsMirrorWhenMigrationFails() {
+        var syncFailed = new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "no bridge br0");
+        var decision = assertAccepted(migratingState(), BOTH_UP, syncFailed);
         assertThat(decision.actions())
-                .contains(BORROW)
+                .contains(BORROW_DISKS)
                 .noneMatch(action -> action instanceof VmAction.StopReplica);
-        var again = (Running) after(following(), decision.events());
-        assertThat(again.vm().lender()).contains(SECONDARY);
-        assertThat(again.vm().ending()).isEmpty();
-        assertIgnored(again, BOTH, TICK);
-        assertThat(hears(again, new VmInput.BackOffOver(E8))).isInstanceOf(Copying.class);
+        var running = (Running) applyEvents(migratingState(), decision.events());
+        assertThat(running.vm().diskLender()).contains(BETA_REPLICA);
+        assertThat(running.vm().terminatingReplicas()).isEmpty();
+        assertIgnored(running, BOTH_UP, TICK);
+        assertThat(stateAfter(running, new VmInput.BackOffElapsed(E8))).isInstanceOf(Syncing.class);
     }
 
     @Test
-    void withoutRoomThereItRunsOnAndSaysSo() {
-        var full = context(view(ALPHA, I2, 8192), view(BETA, I1, 512));
-        var waiting = (Running) hears(borrowing(), full, TICK);
-        assertThat(waiting.vm().lender()).contains(SECONDARY);
-        assertThat(Explanation.of(waiting, full.view())).contains("beta: only 512 MiB");
-        assertIgnored(waiting, full, TICK);
-        assertThat(hears(waiting, TICK)).isInstanceOf(Copying.class);
-        assertThat(hears(borrowing(), EMPTYING_BETA, TICK)).isInstanceOf(Running.class);
+    void keepsBorrowingWhileMirrorServerHasNoCapacity() {
+        var betaFull = context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 512));
+        var waiting = (Running) stateAfter(borrowingState(), betaFull, TICK);
+        assertThat(waiting.vm().diskLender()).contains(BETA_REPLICA);
+        assertThat(VmExplanation.of(waiting, betaFull.view())).contains("beta: only 512 MiB");
+        assertIgnored(waiting, betaFull, TICK);
+        assertThat(stateAfter(waiting, TICK)).isInstanceOf(Syncing.class);
+        assertThat(stateAfter(borrowingState(), EVACUATING_BETA, TICK)).isInstanceOf(Running.class);
     }
 
     @Test
-    void withoutTheCopyItEndsAndStartsWhereThatIs() {
-        for (var state : List.of(borrowing(), following())) {
+    void restartsOnMirrorServerWhenBorrowedDisksDisconnect() {
+        for (var state : List.of(borrowingState(), migratingState())) {
             for (var loss :
                     List.of(
-                            new VmInput.PartnerLost(RIGHT, SECONDARY, "silent"),
-                            new VmInput.ReplicaGone(SECONDARY, Cause.DIED, "oops"))) {
-                var stopping = (Stopping) hears(state, loss);
-                assertThat(stopping.vm().legs()).containsExactly(BETA);
-                var next = hears(stopping, new VmInput.ReplicaGone(RIGHT, Cause.STOPPED, "killed"));
+                            new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "silent"),
+                            new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "oops"))) {
+                var stopping = (Stopping) stateAfter(state, loss);
+                assertThat(stopping.vm().upToDateServers()).containsExactly(BETA);
+                var next = stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "killed"));
                 assertThat(next)
                         .isInstanceOfSatisfying(
                                 Placing.class,
@@ -180,18 +180,18 @@ class BorrowedDisksTest {
     }
 
     @Test
-    void itsServersLossHasItStartAtTheCopyAlone() {
-        var failing = hears(borrowing(), ONLY_BETA, new VmInput.ServerLost(ALPHA, I2, List.of()));
-        assertThat(VmLife.vm(failing).legs()).containsExactly(BETA);
+    void onlyMirrorIsUpToDateAfterVmServerIsLost() {
+        var failingOver = stateAfter(borrowingState(), ONLY_BETA_UP, new VmInput.ServerLost(ALPHA, I2, List.of()));
+        assertThat(VmStateMachine.vm(failingOver).upToDateServers()).containsExactly(BETA);
     }
 
     /** A guest that was sent stands still for ever. */
     @Test
-    void oneThatWasSentInVainStartsAnew() {
-        assertThat(hears(borrowing(), SENT)).isInstanceOf(Stopping.class);
-        assertThat(hears(following(), ONLY_ALPHA, SENT)).isInstanceOf(Stopping.class);
-        var there = view(BETA, I1, 4096);
-        var away =
+    void restartsWhenTransferredGuestCannotResumeOnTarget() {
+        assertThat(stateAfter(borrowingState(), GUEST_TRANSFERRED)).isInstanceOf(Stopping.class);
+        assertThat(stateAfter(migratingState(), ONLY_ALPHA_UP, GUEST_TRANSFERRED)).isInstanceOf(Stopping.class);
+        var beta = upServer(BETA, I1, 4096);
+        var unreachableBeta =
                 new ServerView(
                         BETA,
                         I1,
@@ -203,19 +203,19 @@ class BorrowedDisksTest {
                         4096,
                         8192,
                         Optional.empty(),
-                        there.qemu());
+                        beta.qemu());
         // It has all of the guest, and may be back in a moment.
-        assertIgnored(following(), context(view(ALPHA, I2, 8192), away), SENT);
+        assertIgnored(migratingState(), context(upServer(ALPHA, I2, 8192), unreachableBeta), GUEST_TRANSFERRED);
     }
 
-    private static final Context ONLY_ALPHA = context(view(ALPHA, I2, 8192));
+    private static final VmDecisionContext ONLY_ALPHA_UP = context(upServer(ALPHA, I2, 8192));
 
     @Test
-    void theLevelMayChangeMeanwhile() {
-        for (var level : List.of(Level.COMPONENT, Level.SYSTEM)) {
-            var changed = (Running) hears(borrowing(), new VmInput.Protect(level));
-            assertThat(changed.vm().lender()).contains(SECONDARY);
-            assertThat(hears(changed, TICK)).isInstanceOf(Copying.class);
+    void allowsProtectionLevelChangeWhileBorrowing() {
+        for (var level : List.of(ProtectionLevel.COMPONENT, ProtectionLevel.SYSTEM)) {
+            var changed = (Running) stateAfter(borrowingState(), new VmInput.SetProtectionLevel(level));
+            assertThat(changed.vm().diskLender()).contains(BETA_REPLICA);
+            assertThat(stateAfter(changed, TICK)).isInstanceOf(Syncing.class);
         }
     }
 }

@@ -3,15 +3,15 @@ package dev.belay.decision.vm.life;
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
-import static dev.belay.decision.Samples.BOTH;
-import static dev.belay.decision.Samples.EMPTYING_ALPHA;
-import static dev.belay.decision.Samples.EMPTYING_BETA;
+import static dev.belay.decision.Samples.BOTH_UP;
+import static dev.belay.decision.Samples.EVACUATING_ALPHA;
+import static dev.belay.decision.Samples.EVACUATING_BETA;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
 import static dev.belay.decision.Samples.PROOF;
-import static dev.belay.decision.Samples.RESTARTING_ALPHA;
-import static dev.belay.decision.Samples.RIGHT;
-import static dev.belay.decision.Samples.SECONDARY;
+import static dev.belay.decision.Samples.EVACUATING_ALPHA_WITH_RESTART;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component;
@@ -20,12 +20,12 @@ import dev.belay.decision.DiskJob;
 import dev.belay.decision.Samples;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.vm.fit.DiskHolds;
+import dev.belay.decision.vm.fit.DiskJobConflicts;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmHistory;
+import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.words.Explanation;
-import dev.belay.model.Level;
+import dev.belay.decision.vm.words.VmExplanation;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.PairPurpose;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -33,123 +33,123 @@ import org.junit.jupiter.api.Test;
 class DiskJobsTest {
     private static final VmInput TICK = new VmInput.Tick();
     private static final VmInput STOP = new VmInput.Stop(false);
-    private static final DiskJob JOB = new DiskJob(DiskJob.Kind.BACKUP, SECONDARY, AT);
-    private static final VmInput HOLD = new VmInput.HoldDisks(JOB);
+    private static final DiskJob JOB = new DiskJob(DiskJob.Kind.BACKUP, BETA_REPLICA, AT);
+    private static final VmInput BEGIN_JOB = new VmInput.HoldDisks(JOB);
     private static final VmState.Present MIRRORED =
             new VmState.Running(
-                    Samples.copied().at(Samples.E8).mirroredBy(SECONDARY).newestOn(ALPHA), RIGHT);
+                    Samples.mirroredVm().with(Samples.E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
     private static final VmState.Present LOCKSTEP =
             new VmState.Lockstep(
-                    Samples.paired().at(Samples.E8).newestOn(ALPHA, BETA), RIGHT, SECONDARY);
+                    Samples.lockstepVm().with(Samples.E8).withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA, BETA_REPLICA);
 
-    private static VmState.Present after(VmState.Present before, Context now, VmInput... inputs) {
+    private static VmState.Present stateAfter(VmState.Present before, VmDecisionContext context, VmInput... inputs) {
         VmState state = before;
         for (var input : inputs) {
-            if (VmLife.decide(state, now, input)
+            if (VmStateMachine.decide(state, context, input)
                     instanceof Decision.Accepted<VmEvent, VmAction> accepted) {
-                VmRules.check(state, input, accepted);
+                VmDecisionInvariants.check(state, input, accepted);
                 for (var event : accepted.events()) {
-                    state = VmHistory.apply(state, event);
+                    state = VmEventHandler.apply(state, event);
                 }
             }
         }
         return (VmState.Present) state;
     }
 
-    private static VmState.Present growing(VmState.Present state) {
-        return (VmState.Present) VmHistory.apply(state, new VmEvent.DiskGrowthBegan(AT));
+    private static VmState.Present withResizeInProgress(VmState.Present state) {
+        return (VmState.Present) VmEventHandler.apply(state, new VmEvent.DiskGrowthBegan(AT));
     }
 
-    private static void assertWaits(
-            String name, VmState.Present state, Context now, VmInput change) {
-        var waiting = after(state, now, HOLD, change, TICK, TICK);
-        assertThat(waiting).as(name).hasSameClassAs(state);
-        assertThat(VmPending.pending(waiting)).contains(new VmAction.CheckDiskJob(JOB));
-        assertThat(Explanation.of(waiting, now.view()))
-                .contains(name + " is waiting for the backup");
-        assertThat(DiskHolds.refusal(waiting, now.view()).orElseThrow()).contains(name);
-        assertThat(after(waiting, now, new VmInput.DiskJobOver(JOB), TICK))
-                .as(name)
+    private static void assertChangeWaitsForJob(
+            String changeName, VmState.Present state, VmDecisionContext context, VmInput change) {
+        var waiting = stateAfter(state, context, BEGIN_JOB, change, TICK, TICK);
+        assertThat(waiting).as(changeName).hasSameClassAs(state);
+        assertThat(VmPendingActions.pendingActions(waiting)).contains(new VmAction.CheckDiskJob(JOB));
+        assertThat(VmExplanation.of(waiting, context.view()))
+                .contains(changeName + " is waiting for the backup");
+        assertThat(DiskJobConflicts.jobRejectionReason(waiting, context.view()).orElseThrow()).contains(changeName);
+        assertThat(stateAfter(waiting, context, new VmInput.DiskJobFinished(JOB), TICK))
+                .as(changeName)
                 .doesNotHaveSameClassAs(state);
     }
 
     @Test
-    void everyPlannedChangeWaitsForAJobAndRefusesTheNext() {
-        assertWaits("migration", MIRRORED, BOTH, new VmInput.Move(BETA));
-        assertWaits("migration", MIRRORED, EMPTYING_ALPHA, TICK);
-        assertWaits("migration", MIRRORED, RESTARTING_ALPHA, TICK);
-        assertWaits("evacuation", MIRRORED, EMPTYING_BETA, TICK);
-        assertWaits("level change", MIRRORED, BOTH, new VmInput.Protect(Level.SYSTEM));
-        assertWaits("disk resize", growing(MIRRORED), BOTH, TICK);
-        assertWaits("shutdown", MIRRORED, BOTH, STOP);
-        assertWaits("migration", LOCKSTEP, EMPTYING_BETA, TICK);
-        assertWaits("level change", LOCKSTEP, BOTH, new VmInput.Protect(Level.RESTART));
-        assertWaits("disk resize", growing(LOCKSTEP), BOTH, TICK);
-        assertWaits("shutdown", LOCKSTEP, BOTH, STOP);
+    void plannedChangeWaitsForRunningJobAndRejectsNewJobs() {
+        assertChangeWaitsForJob("migration", MIRRORED, BOTH_UP, new VmInput.Migrate(BETA));
+        assertChangeWaitsForJob("migration", MIRRORED, EVACUATING_ALPHA, TICK);
+        assertChangeWaitsForJob("migration", MIRRORED, EVACUATING_ALPHA_WITH_RESTART, TICK);
+        assertChangeWaitsForJob("evacuation", MIRRORED, EVACUATING_BETA, TICK);
+        assertChangeWaitsForJob("level change", MIRRORED, BOTH_UP, new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
+        assertChangeWaitsForJob("disk resize", withResizeInProgress(MIRRORED), BOTH_UP, TICK);
+        assertChangeWaitsForJob("shutdown", MIRRORED, BOTH_UP, STOP);
+        assertChangeWaitsForJob("migration", LOCKSTEP, EVACUATING_BETA, TICK);
+        assertChangeWaitsForJob("level change", LOCKSTEP, BOTH_UP, new VmInput.SetProtectionLevel(ProtectionLevel.RESTART));
+        assertChangeWaitsForJob("disk resize", withResizeInProgress(LOCKSTEP), BOTH_UP, TICK);
+        assertChangeWaitsForJob("shutdown", LOCKSTEP, BOTH_UP, STOP);
     }
 
     @Test
-    void aKillOvertakesAWaitingStop() {
+    void forcedStopDoesNotWaitForJob() {
         for (var state : List.of(MIRRORED, LOCKSTEP)) {
-            var killed = after(state, BOTH, HOLD, STOP, new VmInput.Stop(true));
+            var killed = stateAfter(state, BOTH_UP, BEGIN_JOB, STOP, new VmInput.Stop(true));
             assertThat(killed).isInstanceOf(VmState.Stopping.class);
             assertThat(killed.vm().jobs()).isEmpty();
         }
     }
 
     @Test
-    void aFailureIsHandledAsWithoutTheJob() {
+    void jobDoesNotDelayFailureHandling() {
         for (var failure :
                 List.of(
                         new VmInput.FenceProved(ALPHA, I2, PROOF),
-                        new VmInput.PartnerLost(RIGHT, SECONDARY, "silent"))) {
-            assertThat(after(MIRRORED, BOTH, HOLD, failure))
-                    .isEqualTo(after(MIRRORED, BOTH, failure))
+                        new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "silent"))) {
+            assertThat(stateAfter(MIRRORED, BOTH_UP, BEGIN_JOB, failure))
+                    .isEqualTo(stateAfter(MIRRORED, BOTH_UP, failure))
                     .isNotEqualTo(MIRRORED);
-            assertThat(after(LOCKSTEP, BOTH, HOLD, failure)).isInstanceOf(VmState.GoingSolo.class);
+            assertThat(stateAfter(LOCKSTEP, BOTH_UP, BEGIN_JOB, failure)).isInstanceOf(VmState.GoingSolo.class);
         }
     }
 
     @Test
-    void aVmLeavesUnhealthyHardwareAtOnce() {
-        var failing =
+    void jobDoesNotDelayMigrationFromUnhealthyServer() {
+        var failedMemory =
                 new Component(Component.Kind.MEMORY, "dimm0", Component.Health.FAILED, "errors");
-        var now =
+        var context =
                 Samples.context(
-                        Samples.view(ALPHA, I2, 8192).withComponents(List.of(failing)),
-                        Samples.view(BETA, I1, 4096));
-        assertThat(after(MIRRORED, now, HOLD, TICK)).isInstanceOf(VmState.Pairing.class);
+                        Samples.upServer(ALPHA, I2, 8192).withComponents(List.of(failedMemory)),
+                        Samples.upServer(BETA, I1, 4096));
+        assertThat(stateAfter(MIRRORED, context, BEGIN_JOB, TICK)).isInstanceOf(VmState.Pairing.class);
     }
 
     @Test
-    void aVmThatFailsWhileItsStopWaitsStaysOff() {
+    void doesNotRestartFailedVmWhileStopIsPending() {
         for (var failure :
                 List.of(
                         new VmInput.FenceProved(ALPHA, I2, PROOF),
-                        new VmInput.ReplicaGone(RIGHT, VmInput.Cause.DIED, "crashed"))) {
-            assertThat(after(MIRRORED, BOTH, HOLD, STOP, failure))
+                        new VmInput.ReplicaGone(ALPHA_REPLICA, VmInput.Cause.DIED, "crashed"))) {
+            assertThat(stateAfter(MIRRORED, BOTH_UP, BEGIN_JOB, STOP, failure))
                     .isInstanceOf(VmState.Stopped.class);
         }
     }
 
     @Test
-    void aVmGetsAMirrorWhileItsMigrationWaits() {
-        var hold = new VmInput.HoldDisks(new DiskJob(DiskJob.Kind.BACKUP, RIGHT, AT));
+    void createsMirrorWhileMigrationWaitsForJob() {
+        var beginJob = new VmInput.HoldDisks(new DiskJob(DiskJob.Kind.BACKUP, ALPHA_REPLICA, AT));
         var syncing =
-                after(
-                        new VmState.Running(Samples.copied(), RIGHT),
-                        EMPTYING_ALPHA,
-                        hold,
+                stateAfter(
+                        new VmState.Running(Samples.mirroredVm(), ALPHA_REPLICA),
+                        EVACUATING_ALPHA,
+                        beginJob,
                         TICK,
                         new VmInput.Reserved(BETA, I1, Samples.E8),
                         TICK);
-        assertThat(((VmState.Copying) syncing).purpose()).isEqualTo(PairPurpose.MIRROR);
+        assertThat(((VmState.Syncing) syncing).purpose()).isEqualTo(PairPurpose.MIRROR);
     }
 
     @Test
-    void theLateEndOfAnEarlierJobReleasesNothing() {
-        var earlier = new DiskJob(JOB.kind(), SECONDARY, AT.minusSeconds(1));
-        assertThat(after(MIRRORED, BOTH, HOLD, HOLD, new VmInput.DiskJobOver(earlier)).vm().jobs())
+    void lateCompletionOfEarlierJobDoesNotEndCurrentJob() {
+        var earlierJob = new DiskJob(JOB.kind(), BETA_REPLICA, AT.minusSeconds(1));
+        assertThat(stateAfter(MIRRORED, BOTH_UP, BEGIN_JOB, BEGIN_JOB, new VmInput.DiskJobFinished(earlierJob)).vm().jobs())
                 .containsExactly(JOB);
     }
 }

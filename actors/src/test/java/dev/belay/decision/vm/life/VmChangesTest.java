@@ -3,27 +3,27 @@ package dev.belay.decision.vm.life;
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
-import static dev.belay.decision.Samples.BOTH;
+import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.E7;
 import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.I2;
-import static dev.belay.decision.Samples.MEMORY;
+import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.MIRROR_SPEC;
-import static dev.belay.decision.Samples.RIGHT;
-import static dev.belay.decision.Samples.SECONDARY;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.accepted;
-import static dev.belay.decision.Samples.after;
-import static dev.belay.decision.Samples.copied;
-import static dev.belay.decision.Samples.right;
+import static dev.belay.decision.Samples.applyEvents;
+import static dev.belay.decision.Samples.mirroredVm;
+import static dev.belay.decision.Samples.runRight;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.CopyStage;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Decision.Rejected;
-import dev.belay.decision.Past;
-import dev.belay.decision.Remains;
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.Samples;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
@@ -35,13 +35,13 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.model.Adopted;
+import dev.belay.model.AdoptedDomain;
 import dev.belay.model.CdromSpec;
-import dev.belay.model.Desired;
+import dev.belay.model.DesiredState;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.Placement;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
@@ -53,63 +53,63 @@ import org.junit.jupiter.api.Test;
 
 /** A VM gets another specification, and disks outlive the VM that had them. */
 class VmChangesTest {
-    private static final DiskSpec ROOT = MIRROR_SPEC.disks().getFirst();
-    private static final DiskSpec DATA =
+    private static final DiskSpec ROOT_DISK = MIRROR_SPEC.disks().getFirst();
+    private static final DiskSpec DATA_DISK =
             new DiskSpec("data", DiskKind.MIRRORED, Optional.empty(), "raw", 64);
 
     /** With the disk root, whose newest bytes are on alpha. */
-    private static final Vm REST = copied().desiring(Desired.STOPPED, false);
+    private static final Vm STOPPED_VM = mirroredVm().withDesiredState(DesiredState.STOPPED, false);
 
-    private static final VmState STOPPED = new Stopped(REST);
+    private static final VmState STOPPED = new Stopped(STOPPED_VM);
 
-    private static VmSpec with(DiskSpec... disks) {
+    private static VmSpec specWithDisks(DiskSpec... disks) {
         return MIRROR_SPEC.withDisks(List.of(disks));
     }
 
-    private static VmSpec sized(int cpus, int memoryMiB, int priority) {
+    private static VmSpec sizedSpec(int cpus, int memoryMiB, int priority) {
         return MIRROR_SPEC.withCpus(cpus).withMemoryMiB(memoryMiB).withPriority(priority);
     }
 
     private static Decision<VmEvent, VmAction> decide(VmState state, VmInput input) {
-        return VmLife.decide(state, BOTH, input);
+        return VmStateMachine.decide(state, BOTH_UP, input);
     }
 
-    private static VmState take(VmState state, VmInput input) {
+    private static VmState stateAfter(VmState state, VmInput input) {
         var decision = decide(state, input);
         assertThat(decision).isInstanceOf(Accepted.class);
-        return after(state, ((Accepted<VmEvent, VmAction>) decision).events());
+        return applyEvents(state, ((Accepted<VmEvent, VmAction>) decision).events());
     }
 
-    private static Vm changed(VmState state, VmSpec spec) {
-        return ((Present) take(state, new VmInput.Change(spec))).vm();
+    private static Vm vmAfterChange(VmState state, VmSpec spec) {
+        return ((Present) stateAfter(state, new VmInput.ChangeSpec(spec))).vm();
     }
 
-    private static String refusal(VmState state, VmInput input) {
+    private static String rejectionMessage(VmState state, VmInput input) {
         var decision = decide(state, input);
         assertThat(decision).isInstanceOf(Rejected.class);
         return ((Rejected<VmEvent, VmAction>) decision).message();
     }
 
     /** It starts on alpha, runs, and is stopped. */
-    private static Vm ranOnAlpha(Vm vm) {
-        var right = right(vm.epoch().next(), ALPHA, I2);
+    private static Vm afterRunOnAlpha(Vm vm) {
+        var runRight = runRight(vm.epoch().next(), ALPHA, I2);
         var state =
-                after(
+                applyEvents(
                         new Waiting(vm, List.of()),
                         List.of(
-                                new VmEvent.RightGranted(AT, right),
-                                new VmEvent.VmStarted(AT, right, ""),
-                                new VmEvent.ReplicaEnded(AT, right, "", false),
+                                new VmEvent.RunRightGranted(AT, runRight),
+                                new VmEvent.VmStarted(AT, runRight, ""),
+                                new VmEvent.ReplicaEnded(AT, runRight, "", false),
                                 new VmEvent.VmStopped(AT)));
         return ((Stopped) state).vm();
     }
 
     @Nested
-    class WhileItIsStopped {
+    class WhileStopped {
         @Test
-        void itsNextStartAsksForTheNewMemory() {
-            var wish = sized(4, 2 * MEMORY, 0);
-            var changed = take(STOPPED, new VmInput.Change(wish));
+        void nextStartReservesNewMemorySize() {
+            var requested = sizedSpec(4, 2 * MEMORY_MIB, 0);
+            var changed = stateAfter(STOPPED, new VmInput.ChangeSpec(requested));
 
             assertThat(decide(changed, new VmInput.Start()))
                     .isInstanceOfSatisfying(
@@ -119,192 +119,192 @@ class VmChangesTest {
                                             .isEqualTo(
                                                     List.of(
                                                             new VmAction.Reserve(
-                                                                    ALPHA, E8, 2 * MEMORY))));
-            assertThat(((Present) changed).vm().spec()).isEqualTo(wish);
+                                                                    ALPHA, E8, 2 * MEMORY_MIB))));
+            assertThat(((Present) changed).vm().spec()).isEqualTo(requested);
         }
 
         @Test
-        void whatItIsAlreadyChangesNothing() {
-            assertThat(decide(STOPPED, new VmInput.Change(MIRROR_SPEC)))
+        void ignoresUnchangedSpec() {
+            assertThat(decide(STOPPED, new VmInput.ChangeSpec(MIRROR_SPEC)))
                     .isInstanceOf(Ignored.class);
         }
 
         /** Only its server has the other's newest bytes. */
         @Test
-        void aNewDiskIsMadeWhereTheOthersAre() {
-            var vm = changed(STOPPED, with(ROOT, DATA));
-            assertThat(vm.legs()).containsExactly(ALPHA);
-            assertThat(vm.past().fresh()).containsExactly("data");
+        void createsNewDiskOnServerWithExistingDisks() {
+            var vm = vmAfterChange(STOPPED, specWithDisks(ROOT_DISK, DATA_DISK));
+            assertThat(vm.upToDateServers()).containsExactly(ALPHA);
+            assertThat(vm.diskHistory().newDiskNames()).containsExactly("data");
 
-            assertThat(ranOnAlpha(vm).past().fresh()).isEmpty();
+            assertThat(afterRunOnAlpha(vm).diskHistory().newDiskNames()).isEmpty();
         }
 
         @Test
-        void oneThatIsTakenAwayAndComesBackHoldsWhatItHeld() {
-            var both = ranOnAlpha(changed(STOPPED, with(ROOT, DATA)));
-            var without = changed(new Stopped(both), with(ROOT));
-            assertThat(without.past().kept())
+        void reattachedDiskKeepsItsData() {
+            var withBothDisks = afterRunOnAlpha(vmAfterChange(STOPPED, specWithDisks(ROOT_DISK, DATA_DISK)));
+            var detached = vmAfterChange(new Stopped(withBothDisks), specWithDisks(ROOT_DISK));
+            assertThat(detached.diskHistory().orphanedDisks())
                     .containsExactly(
-                            new Remains(
-                                    List.of(DATA),
+                            new OrphanedDisks(
+                                    List.of(DATA_DISK),
                                     Set.of(ALPHA),
-                                    List.of(new Past.Span(Epoch.NONE, both.epoch())),
+                                    List.of(new DiskHistory.EpochRange(Epoch.NONE, withBothDisks.epoch())),
                                     true));
 
-            var again = changed(new Stopped(ranOnAlpha(without)), with(ROOT, DATA));
-            assertThat(again.past().fresh()).isEmpty();
-            assertThat(again.past().kept()).isEmpty();
-            assertThat(again.legs()).containsExactly(ALPHA);
+            var reattached = vmAfterChange(new Stopped(afterRunOnAlpha(detached)), specWithDisks(ROOT_DISK, DATA_DISK));
+            assertThat(reattached.diskHistory().newDiskNames()).isEmpty();
+            assertThat(reattached.diskHistory().orphanedDisks()).isEmpty();
+            assertThat(reattached.upToDateServers()).containsExactly(ALPHA);
         }
 
         /** No server has the newest bytes of both. */
         @Test
-        void oneThatStayedBehindDoesNotComeBack() {
-            var without =
-                    changed(
-                            new Stopped(ranOnAlpha(changed(STOPPED, with(ROOT, DATA)))),
-                            with(ROOT));
-            var moved = new Stopped(without.newestOn(BETA));
+        void rejectsReattachingDiskLeftOnAnotherServer() {
+            var detached =
+                    vmAfterChange(
+                            new Stopped(afterRunOnAlpha(vmAfterChange(STOPPED, specWithDisks(ROOT_DISK, DATA_DISK)))),
+                            specWithDisks(ROOT_DISK));
+            var migrated = new Stopped(detached.withUpToDateDisksOn(BETA));
 
-            assertThat(refusal(moved, new VmInput.Change(with(ROOT, DATA))))
+            assertThat(rejectionMessage(migrated, new VmInput.ChangeSpec(specWithDisks(ROOT_DISK, DATA_DISK))))
                     .contains("'data'", "on alpha", "now on beta", "different name");
         }
 
         @Test
-        void aDiskGrowsAndNeverShrinks() {
+        void diskCanGrowButNotShrink() {
             var larger = new DiskSpec("data", DiskKind.MIRRORED, Optional.empty(), "raw", 128);
-            var both = new Stopped(ranOnAlpha(changed(STOPPED, with(ROOT, DATA))));
+            var withBothDisks = new Stopped(afterRunOnAlpha(vmAfterChange(STOPPED, specWithDisks(ROOT_DISK, DATA_DISK))));
 
-            assertThat(changed(both, with(ROOT, larger)).legs()).containsExactly(ALPHA);
+            assertThat(vmAfterChange(withBothDisks, specWithDisks(ROOT_DISK, larger)).upToDateServers()).containsExactly(ALPHA);
             assertThat(
-                            refusal(
-                                    new Stopped(changed(both, with(ROOT, larger))),
-                                    new VmInput.Change(with(ROOT, DATA))))
+                            rejectionMessage(
+                                    new Stopped(vmAfterChange(withBothDisks, specWithDisks(ROOT_DISK, larger))),
+                                    new VmInput.ChangeSpec(specWithDisks(ROOT_DISK, DATA_DISK))))
                     .contains("'data' is 128 MiB");
         }
 
         /** Who writes another image there expects its content. */
         @Test
-        void aDiskWithDataDoesNotBecomeAnotherImage() {
-            var other =
+        void rejectsChangingImageOfDiskWithData() {
+            var otherImage =
                     new DiskSpec("root", DiskKind.MIRRORED, Optional.of("/srv/new.raw"), "raw", 0);
-            assertThat(refusal(STOPPED, new VmInput.Change(with(other))))
+            assertThat(rejectionMessage(STOPPED, new VmInput.ChangeSpec(specWithDisks(otherImage))))
                     .contains("'root' contains data", "/srv/web.raw", "different name");
         }
 
         @Test
-        void withNothingButNewDisksItStartsAnywhere() {
-            assertThat(changed(STOPPED, with(DATA)).legs()).isEmpty();
+        void vmWithOnlyNewDisksCanStartAnywhere() {
+            assertThat(vmAfterChange(STOPPED, specWithDisks(DATA_DISK)).upToDateServers()).isEmpty();
         }
 
         /** It ended before anybody knew that it had started. */
         @Test
-        void whereNewDisksRanForAMomentIsNotForgotten() {
-            var right = right(E8, ALPHA, I2);
-            var ran =
-                    after(
-                            new Waiting(changed(STOPPED, with(DATA)), List.of()),
+        void recordsLocationOfNewDisksAfterBriefRun() {
+            var runRight = runRight(E8, ALPHA, I2);
+            var stopped =
+                    applyEvents(
+                            new Waiting(vmAfterChange(STOPPED, specWithDisks(DATA_DISK)), List.of()),
                             List.of(
-                                    new VmEvent.RightGranted(AT, right),
-                                    new VmEvent.ReplicaEnded(AT, right, "", true),
+                                    new VmEvent.RunRightGranted(AT, runRight),
+                                    new VmEvent.ReplicaEnded(AT, runRight, "", true),
                                     new VmEvent.VmStopped(AT)));
-            var vm = changed(ran, with(DATA).withCpus(4));
-            assertThat(vm.legs()).containsExactly(ALPHA);
-            assertThat(changed(new Stopped(vm), with(ROOT)).past().kept().getFirst().disks())
-                    .containsExactly(DATA);
-            var deleted = (Absent) take(new Stopped(vm), new VmInput.Delete(false));
-            assertThat(deleted.remains().getFirst().disks()).containsExactly(DATA);
+            var vm = vmAfterChange(stopped, specWithDisks(DATA_DISK).withCpus(4));
+            assertThat(vm.upToDateServers()).containsExactly(ALPHA);
+            assertThat(vmAfterChange(new Stopped(vm), specWithDisks(ROOT_DISK)).diskHistory().orphanedDisks().getFirst().disks())
+                    .containsExactly(DATA_DISK);
+            var deleted = (Absent) stateAfter(new Stopped(vm), new VmInput.Delete(false));
+            assertThat(deleted.orphanedDisks().getFirst().disks()).containsExactly(DATA_DISK);
         }
 
         @Test
-        void aPlacementThatNeverFitsItsDisksIsRefused() {
-            var elsewhere = placed(MIRROR_SPEC, BETA);
-            assertThat(refusal(STOPPED, new VmInput.Change(elsewhere)))
+        void rejectsPlacementThatExcludesServerWithDisks() {
+            var onlyOnBeta = restrictedTo(MIRROR_SPEC, BETA);
+            assertThat(rejectionMessage(STOPPED, new VmInput.ChangeSpec(onlyOnBeta)))
                     .contains("on alpha", "placement.only");
         }
     }
 
-    private static VmSpec placed(VmSpec spec, dev.belay.model.ServerName only) {
-        return spec.withPlacement(new Placement(List.of(only), List.of(), List.of()));
+    private static VmSpec restrictedTo(VmSpec spec, dev.belay.model.ServerName server) {
+        return spec.withPlacement(new Placement(List.of(server), List.of(), List.of()));
     }
 
     @Nested
-    class Otherwise {
-        private final VmState running = new Running(copied(), RIGHT);
+    class WhileNotStopped {
+        private final VmState running = new Running(mirroredVm(), ALPHA_REPLICA);
 
         @Test
-        void whatItsGuestSeesWaitsForAStop() {
-            assertThat(refusal(running, new VmInput.Change(sized(2, 2 * MEMORY, 5))))
+        void hardwareChangeRequiresStop() {
+            assertThat(rejectionMessage(running, new VmInput.ChangeSpec(sizedSpec(2, 2 * MEMORY_MIB, 5))))
                     .contains("memory, CPUs", "belay vm stop web");
         }
 
         @Test
-        void itsPriorityChangesAtOnce() {
-            assertThat(decide(running, new VmInput.Change(sized(1, MEMORY, 5))))
+        void priorityChangesImmediately() {
+            assertThat(decide(running, new VmInput.ChangeSpec(sizedSpec(1, MEMORY_MIB, 5))))
                     .isEqualTo(
                             accepted(
-                                    List.of(new VmEvent.SpecChanged(AT, sized(1, MEMORY, 5))),
+                                    List.of(new VmEvent.SpecChanged(AT, sizedSpec(1, MEMORY_MIB, 5))),
                                     List.of()));
         }
 
-        private VmSpec reading(String medium) {
+        private VmSpec specWithIso(String iso) {
             return MIRROR_SPEC.withCdroms(
                     List.of(
                             new CdromSpec(
-                                    "install", Optional.of(medium).filter(m -> !m.isEmpty()))));
+                                    "install", Optional.of(iso).filter(path -> !path.isEmpty()))));
         }
 
-        private VmState with(VmState state, VmSpec spec) {
-            return after(state, List.of(new VmEvent.SpecChanged(AT, spec)));
+        private VmState withSpec(VmState state, VmSpec spec) {
+            return applyEvents(state, List.of(new VmEvent.SpecChanged(AT, spec)));
         }
 
         /** A mirror has no guest that could read anything else. */
         @Test
-        void itsServerPutsInAnotherMedium() {
-            var copying = new VmState.Copying(copied(), RIGHT, SECONDARY, CopyStage.MIRROR, 5);
-            var wish = reading("/b.iso");
-            for (var state : List.of(running, copying)) {
-                assertThat(decide(with(state, reading("/a.iso")), new VmInput.Change(wish)))
+        void changesIsoOfRunningVm() {
+            var syncing = new VmState.Syncing(mirroredVm(), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 5);
+            var requested = specWithIso("/b.iso");
+            for (var state : List.of(running, syncing)) {
+                assertThat(decide(withSpec(state, specWithIso("/a.iso")), new VmInput.ChangeSpec(requested)))
                         .isEqualTo(
                                 accepted(
-                                        List.of(new VmEvent.SpecChanged(AT, wish)),
-                                        List.of(new VmAction.SetMedia(RIGHT, wish.cdroms()))));
-                assertThat(VmPending.pending(with(state, wish)))
-                        .contains(new VmAction.SetMedia(RIGHT, wish.cdroms()));
+                                        List.of(new VmEvent.SpecChanged(AT, requested)),
+                                        List.of(new VmAction.SetIsos(ALPHA_REPLICA, requested.cdroms()))));
+                assertThat(VmPendingActions.pendingActions(withSpec(state, requested)))
+                        .contains(new VmAction.SetIsos(ALPHA_REPLICA, requested.cdroms()));
             }
-            assertThat(refusal(running, new VmInput.Change(wish))).contains("its CD drives");
+            assertThat(rejectionMessage(running, new VmInput.ChangeSpec(requested))).contains("its CD drives");
         }
 
         @Test
-        void noMediumChangesWhereTwoGuestsReadIt() {
-            var pair = new VmState.Lockstep(copied(), RIGHT, SECONDARY);
-            var moving = new VmState.Copying(copied(), RIGHT, SECONDARY, CopyStage.MIGRATION, 5);
+        void rejectsIsoChangeDuringLockstepOrMigration() {
+            var pair = new VmState.Lockstep(mirroredVm(), ALPHA_REPLICA, BETA_REPLICA);
+            var migrating = new VmState.Syncing(mirroredVm(), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 5);
 
-            assertThat(refusal(with(pair, reading("/a.iso")), new VmInput.Change(reading(""))))
+            assertThat(rejectionMessage(withSpec(pair, specWithIso("/a.iso")), new VmInput.ChangeSpec(specWithIso(""))))
                     .contains("in lockstep", "belay vm protect web --level component");
-            assertThat(refusal(with(moving, reading("/a.iso")), new VmInput.Change(reading(""))))
+            assertThat(rejectionMessage(withSpec(migrating, specWithIso("/a.iso")), new VmInput.ChangeSpec(specWithIso(""))))
                     .contains("live-migrated");
-            assertThat(VmPending.pending(with(pair, reading("/a.iso"))))
-                    .noneMatch(VmAction.SetMedia.class::isInstance);
+            assertThat(VmPendingActions.pendingActions(withSpec(pair, specWithIso("/a.iso"))))
+                    .noneMatch(VmAction.SetIsos.class::isInstance);
         }
 
         @Test
-        void itsLevelChangesAsByProtect() {
-            assertThat(decide(running, new VmInput.Change(MIRROR_SPEC.at(Level.SYSTEM))))
-                    .isEqualTo(decide(running, new VmInput.Protect(Level.SYSTEM)));
+        void levelChangeInSpecEqualsSetProtectionLevel() {
+            assertThat(decide(running, new VmInput.ChangeSpec(MIRROR_SPEC.atLevel(ProtectionLevel.SYSTEM))))
+                    .isEqualTo(decide(running, new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM)));
         }
 
         @Test
-        void itDoesNotLeaveItsServerByAPlacement() {
-            assertThat(refusal(running, new VmInput.Change(placed(MIRROR_SPEC, BETA))))
+        void rejectsPlacementThatExcludesCurrentServer() {
+            assertThat(rejectionMessage(running, new VmInput.ChangeSpec(restrictedTo(MIRROR_SPEC, BETA))))
                     .contains("currently on alpha");
         }
 
         /** It may wait because it is too large. */
         @Test
-        void oneThatWaitsForRoomLooksAgain() {
-            var waiting = new Waiting(copied(), List.of());
-            assertThat(decide(waiting, new VmInput.Change(sized(1, MEMORY / 2, 0))))
+        void waitingVmRetriesPlacementAfterChange() {
+            var waiting = new Waiting(mirroredVm(), List.of());
+            assertThat(decide(waiting, new VmInput.ChangeSpec(sizedSpec(1, MEMORY_MIB / 2, 0))))
                     .isInstanceOfSatisfying(
                             Accepted.class,
                             change ->
@@ -312,152 +312,152 @@ class VmChangesTest {
                                             .isEqualTo(
                                                     List.of(
                                                             new VmAction.Reserve(
-                                                                    ALPHA, E8, MEMORY / 2))));
+                                                                    ALPHA, E8, MEMORY_MIB / 2))));
         }
     }
 
     @Nested
-    class AfterADeletion {
-        private final VmState deleted = take(STOPPED, new VmInput.Delete(false));
-        private final VmInput.Create anew = new VmInput.Create(MIRROR_SPEC, false);
+    class AfterDeletion {
+        private final VmState deleted = stateAfter(STOPPED, new VmInput.Delete(false));
+        private final VmInput.Create createWithFreshDisks = new VmInput.Create(MIRROR_SPEC, false);
 
-        private VmInput withDisks(VmState state, Epoch... of) {
+        private VmInput createWithOrphanedDisks(VmState state, Epoch... epochs) {
             return new VmInput.CreateWithDisks(
                     MIRROR_SPEC,
                     false,
-                    List.of(of).stream().findFirst(),
-                    new VmInput.Left(MIRROR_SPEC.name(), ((Absent) state).remains()));
+                    List.of(epochs).stream().findFirst(),
+                    new VmInput.AvailableDisks(MIRROR_SPEC.name(), ((Absent) state).orphanedDisks()));
         }
 
         @Test
-        void aNewVmGoesOnWithTheOldDisks() {
-            var vm = ((Stopped) take(deleted, withDisks(deleted))).vm();
+        void newVmCanInheritOrphanedDisks() {
+            var vm = ((Stopped) stateAfter(deleted, createWithOrphanedDisks(deleted))).vm();
 
-            assertThat(vm.legs()).containsExactly(ALPHA);
-            assertThat(vm.past().ran()).isTrue();
-            assertThat(vm.past().before()).isEqualTo(E7);
-            assertThat(vm.past().owns(E7)).isTrue();
-            assertThat(vm.past().kept()).isEmpty();
+            assertThat(vm.upToDateServers()).containsExactly(ALPHA);
+            assertThat(vm.diskHistory().hasRun()).isTrue();
+            assertThat(vm.diskHistory().predecessorEpoch()).isEqualTo(E7);
+            assertThat(vm.diskHistory().owns(E7)).isTrue();
+            assertThat(vm.diskHistory().orphanedDisks()).isEmpty();
         }
 
         @Test
-        void orItBeginsAnewAndTheyAreKept() {
-            var vm = ((Stopped) take(deleted, anew)).vm();
+        void newVmWithFreshDisksKeepsOrphanedDisks() {
+            var vm = ((Stopped) stateAfter(deleted, createWithFreshDisks)).vm();
 
-            assertThat(vm.legs()).isEmpty();
-            assertThat(vm.past().owns(E7)).isFalse();
-            assertThat(vm.past().kept()).hasSize(1);
+            assertThat(vm.upToDateServers()).isEmpty();
+            assertThat(vm.diskHistory().owns(E7)).isFalse();
+            assertThat(vm.diskHistory().orphanedDisks()).hasSize(1);
         }
 
         /** Whoever reads only then how to go on with the old ones. */
         @Test
-        void theyCanStillBeHadAfterAnotherVm() {
-            var second = ranOnAlpha(((Stopped) take(deleted, anew)).vm());
-            var again = take(new Stopped(second), new VmInput.Delete(false));
+        void orphanedDisksRemainAvailableAfterSecondDeletion() {
+            var secondVm = afterRunOnAlpha(((Stopped) stateAfter(deleted, createWithFreshDisks)).vm());
+            var deletedAgain = stateAfter(new Stopped(secondVm), new VmInput.Delete(false));
 
-            assertThat(refusal(again, withDisks(again))).contains("e8 (root on alpha)", "e7 (root");
-            var vm = ((Stopped) take(again, withDisks(again, E7))).vm();
-            assertThat(vm.past().owns(E7)).isTrue();
-            assertThat(vm.past().owns(E8)).isFalse();
-            assertThat(vm.past().kept()).hasSize(1);
+            assertThat(rejectionMessage(deletedAgain, createWithOrphanedDisks(deletedAgain))).contains("e8 (root on alpha)", "e7 (root");
+            var vm = ((Stopped) stateAfter(deletedAgain, createWithOrphanedDisks(deletedAgain, E7))).vm();
+            assertThat(vm.diskHistory().owns(E7)).isTrue();
+            assertThat(vm.diskHistory().owns(E8)).isFalse();
+            assertThat(vm.diskHistory().orphanedDisks()).hasSize(1);
         }
 
         /** Its epochs mean nothing there: they are those of the other name. */
         @Test
-        void aVmOfAnotherNameGoesOnWithThem() {
-            var left = new VmInput.Left(new VmName("old"), ((Absent) deleted).remains());
-            var wish = new VmInput.CreateWithDisks(MIRROR_SPEC, false, Optional.empty(), left);
-            var vm = ((Stopped) take(new Absent(Epoch.NONE), wish)).vm();
+        void vmWithDifferentNameCanInheritDisks() {
+            var available = new VmInput.AvailableDisks(new VmName("old"), ((Absent) deleted).orphanedDisks());
+            var create = new VmInput.CreateWithDisks(MIRROR_SPEC, false, Optional.empty(), available);
+            var vm = ((Stopped) stateAfter(new Absent(Epoch.NONE), create)).vm();
 
-            assertThat(vm.legs()).containsExactly(ALPHA);
-            assertThat(vm.past().legacy().orElseThrow().began(E7)).isTrue();
-            assertThat(vm.past().heirTo()).isEmpty();
-            assertThat(ranOnAlpha(vm).past().legacy()).isEmpty();
+            assertThat(vm.upToDateServers()).containsExactly(ALPHA);
+            assertThat(vm.diskHistory().inheritance().orElseThrow().includes(E7)).isTrue();
+            assertThat(vm.diskHistory().inheritedEpochs()).isEmpty();
+            assertThat(afterRunOnAlpha(vm).diskHistory().inheritance()).isEmpty();
         }
 
         /** Its failed start may have taken them over, so that they are under its name now. */
         @Test
-        void anHeirThatNeverRanLeavesThem() {
-            var left = new VmInput.Left(new VmName("old"), ((Absent) deleted).remains());
-            var wish = new VmInput.CreateWithDisks(MIRROR_SPEC, false, Optional.empty(), left);
-            var heir = take(new Absent(Epoch.NONE), wish);
-            assertThat(((Absent) take(heir, new VmInput.Delete(false))).remains()).isEmpty();
+        void inheritedDisksAreOrphanedAgainOnlyAfterStartAttempt() {
+            var available = new VmInput.AvailableDisks(new VmName("old"), ((Absent) deleted).orphanedDisks());
+            var create = new VmInput.CreateWithDisks(MIRROR_SPEC, false, Optional.empty(), available);
+            var inheritingVm = stateAfter(new Absent(Epoch.NONE), create);
+            assertThat(((Absent) stateAfter(inheritingVm, new VmInput.Delete(false))).orphanedDisks()).isEmpty();
 
-            var right = right(new Epoch(1), ALPHA, I2);
+            var runRight = runRight(new Epoch(1), ALPHA, I2);
             var failed =
-                    after(
-                            new Waiting(((Stopped) heir).vm(), List.of()),
+                    applyEvents(
+                            new Waiting(((Stopped) inheritingVm).vm(), List.of()),
                             List.of(
-                                    new VmEvent.RightGranted(AT, right),
-                                    new VmEvent.StartFailed(AT, right, "", true),
+                                    new VmEvent.RunRightGranted(AT, runRight),
+                                    new VmEvent.StartFailed(AT, runRight, "", true),
                                     new VmEvent.VmStopped(AT)));
-            var again = take(failed, new VmInput.Delete(false));
-            assertThat(((Absent) again).remains().getFirst().began(new Epoch(1))).isTrue();
-            assertThat(((Stopped) take(again, withDisks(again))).vm().legs())
+            var deletedAgain = stateAfter(failed, new VmInput.Delete(false));
+            assertThat(((Absent) deletedAgain).orphanedDisks().getFirst().includes(new Epoch(1))).isTrue();
+            assertThat(((Stopped) stateAfter(deletedAgain, createWithOrphanedDisks(deletedAgain))).vm().upToDateServers())
                     .containsExactly(ALPHA);
         }
 
         @Test
-        void whereNothingIsLeftThatIsSaid() {
-            assertThat(refusal(new Absent(E7), withDisks(new Absent(E7))))
+        void rejectsInheritanceWithoutOrphanedDisks() {
+            assertThat(rejectionMessage(new Absent(E7), createWithOrphanedDisks(new Absent(E7))))
                     .contains("No orphaned disks", "'web'");
         }
     }
 
     /** It was made from a specification that somebody else has changed since. */
     @Test
-    void aChangeOfWhatIsNotSoAnyMoreIsRefused() {
-        var seen = ((Present) STOPPED).vm().spec();
-        var now = seen.withPriority(seen.priority() + 1);
-        var state = take(STOPPED, new VmInput.Change(now));
-        var late = seen.withCpus(seen.cpus() + 1);
+    void rejectsChangeBasedOnStaleSpec() {
+        var original = ((Present) STOPPED).vm().spec();
+        var current = original.withPriority(original.priority() + 1);
+        var state = stateAfter(STOPPED, new VmInput.ChangeSpec(current));
+        var staleEdit = original.withCpus(original.cpus() + 1);
 
-        assertThat(refusal(state, new VmInput.Change(late, Optional.of(seen))))
+        assertThat(rejectionMessage(state, new VmInput.ChangeSpec(staleEdit, Optional.of(original))))
                 .contains("changed by someone else");
     }
 
     @Test
-    void aRunningVmGrowsItsDiskOnlyIfItCanResync() {
-        var running = new VmState.Running(copied(), Samples.RIGHT);
-        var grow = new VmInput.Change(with(ROOT.withSizeMiB(500)));
+    void allowsOnlineDiskGrowthUnlessFailoverIsDisarmed() {
+        var running = new VmState.Running(mirroredVm(), Samples.ALPHA_REPLICA);
+        var grow = new VmInput.ChangeSpec(specWithDisks(ROOT_DISK.withSizeMiB(500)));
 
-        assertThat(VmLife.vm(take(running, grow)).isGrowing()).isTrue();
-        assertThat(VmLife.decide(running, Samples.DISARMED, grow))
+        assertThat(VmStateMachine.vm(stateAfter(running, grow)).isGrowing()).isTrue();
+        assertThat(VmStateMachine.decide(running, Samples.FAILOVER_DISARMED, grow))
                 .isInstanceOf(Rejected.class)
                 .asString()
                 .contains("disarmed");
     }
 
     @Test
-    void anUndoSwapsTheRevertedDisksForTheReplacedOnes() {
-        var before = ranOnAlpha(REST);
-        var saved = with(ROOT.withPath("/b/web-1/root.qcow2"));
+    void undoRestoresDisksFromBeforeRevert() {
+        var before = afterRunOnAlpha(STOPPED_VM);
+        var backupSpec = specWithDisks(ROOT_DISK.withPath("/b/web-1/root.qcow2"));
         var reverted =
-                ranOnAlpha(
-                        VmLife.vm(
-                                take(
+                afterRunOnAlpha(
+                        VmStateMachine.vm(
+                                stateAfter(
                                         new Stopped(before),
-                                        new VmInput.Revert(saved, before.spec()))));
-        var undo = new VmInput.UndoRevert(before.spec(), saved, reverted.past().kept().getFirst());
+                                        new VmInput.Revert(backupSpec, before.spec()))));
+        var undo = new VmInput.UndoRevert(before.spec(), backupSpec, reverted.diskHistory().orphanedDisks().getFirst());
 
-        var undone = VmLife.vm(take(new Stopped(reverted), undo));
+        var undone = VmStateMachine.vm(stateAfter(new Stopped(reverted), undo));
 
-        assertThat(undone.legs()).isEqualTo(before.legs());
-        assertThat(undone.past().owns(before.epoch())).isTrue();
-        assertThat(undone.past().owns(reverted.epoch())).isFalse();
-        assertThat(undone.past().kept().getFirst().began(reverted.epoch())).isTrue();
-        assertThat(refusal(new Stopped(undone), undo)).contains("just changed");
-        assertThat(refusal(new VmState.Running(reverted, Samples.RIGHT), undo))
+        assertThat(undone.upToDateServers()).isEqualTo(before.upToDateServers());
+        assertThat(undone.diskHistory().owns(before.epoch())).isTrue();
+        assertThat(undone.diskHistory().owns(reverted.epoch())).isFalse();
+        assertThat(undone.diskHistory().orphanedDisks().getFirst().includes(reverted.epoch())).isTrue();
+        assertThat(rejectionMessage(new Stopped(undone), undo)).contains("just changed");
+        assertThat(rejectionMessage(new VmState.Running(reverted, Samples.ALPHA_REPLICA), undo))
                 .contains("stopped first");
     }
 
     @Test
-    void aRevertMustNotForgetWhereALocalDiskIs() {
+    void rejectsRevertOfVmWithLocalDisk() {
         var vm =
-                changed(
+                vmAfterChange(
                         STOPPED,
-                        with(
-                                ROOT,
+                        specWithDisks(
+                                ROOT_DISK,
                                 new DiskSpec(
                                         "own",
                                         DiskKind.LOCAL,
@@ -465,43 +465,43 @@ class VmChangesTest {
                                         "raw",
                                         0)));
 
-        assertThat(refusal(new Stopped(vm), new VmInput.Revert(vm.spec(), vm.spec())))
+        assertThat(rejectionMessage(new Stopped(vm), new VmInput.Revert(vm.spec(), vm.spec())))
                 .contains("local disk");
     }
 
     @Test
-    void aResetIsNoFailure() {
+    void forcedRestartDoesNotCountAsFailure() {
         var rebooting =
-                take(
-                        take(new VmState.Running(copied(), Samples.RIGHT), new VmInput.Stop(true)),
+                stateAfter(
+                        stateAfter(new VmState.Running(mirroredVm(), Samples.ALPHA_REPLICA), new VmInput.Stop(true)),
                         new VmInput.Start());
 
         var next =
-                take(rebooting, new VmInput.ReplicaGone(Samples.RIGHT, VmInput.Cause.STOPPED, ""));
+                stateAfter(rebooting, new VmInput.ReplicaGone(Samples.ALPHA_REPLICA, VmInput.Cause.STOPPED, ""));
 
         assertThat(next).isInstanceOf(VmState.Starting.class);
-        assertThat(VmLife.vm(next).failures()).isZero();
+        assertThat(VmStateMachine.vm(next).failures()).isZero();
     }
 
     @Test
-    void anAdoptedVmsHardwareChangesOnlyWithItsDefinition() {
+    void hardwareChangeOfLibvirtVmRequiresNewDomainDefinition() {
         var spec =
                 MIRROR_SPEC.withAdopted(
-                        Optional.of(new Adopted(Adopted.Driver.QEMU, "web", "id", "<old/>", 0)));
-        var stopped = after(STOPPED, List.of(new VmEvent.SpecChanged(AT, spec)));
+                        Optional.of(new AdoptedDomain(AdoptedDomain.Driver.QEMU, "web", "id", "<old/>", 0)));
+        var stopped = applyEvents(STOPPED, List.of(new VmEvent.SpecChanged(AT, spec)));
         var edited =
                 spec.withCpus(9)
                         .withAdopted(
                                 Optional.of(
-                                        new Adopted(
-                                                Adopted.Driver.QEMU, "web", "id", "<new/>", 0)));
+                                        new AdoptedDomain(
+                                                AdoptedDomain.Driver.QEMU, "web", "id", "<new/>", 0)));
 
-        assertThat(refusal(stopped, new VmInput.Change(spec.withCpus(9))))
+        assertThat(rejectionMessage(stopped, new VmInput.ChangeSpec(spec.withCpus(9))))
                 .contains("--from-libvirt");
-        assertThat(refusal(stopped, new VmInput.Change(MIRROR_SPEC))).contains("--from-libvirt");
-        assertThat(changed(stopped, spec.withPriority(7)).spec().priority()).isEqualTo(7);
-        assertThat(changed(stopped, edited).spec()).isEqualTo(edited);
-        assertThat(take(stopped, new VmInput.Start()))
+        assertThat(rejectionMessage(stopped, new VmInput.ChangeSpec(MIRROR_SPEC))).contains("--from-libvirt");
+        assertThat(vmAfterChange(stopped, spec.withPriority(7)).spec().priority()).isEqualTo(7);
+        assertThat(vmAfterChange(stopped, edited).spec()).isEqualTo(edited);
+        assertThat(stateAfter(stopped, new VmInput.Start()))
                 .as("before any trial start")
                 .isInstanceOf(Waiting.class);
     }

@@ -1,14 +1,14 @@
 package dev.belay.decision.vm.life;
 
 import static dev.belay.decision.Samples.AT;
-import static dev.belay.decision.Samples.BOTH;
+import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.E8;
-import static dev.belay.decision.Samples.RIGHT;
-import static dev.belay.decision.Samples.SECONDARY;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.SPEC;
-import static dev.belay.decision.Samples.after;
-import static dev.belay.decision.Samples.paired;
-import static dev.belay.decision.Samples.wanted;
+import static dev.belay.decision.Samples.applyEvents;
+import static dev.belay.decision.Samples.lockstepVm;
+import static dev.belay.decision.Samples.enabledVm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
@@ -24,11 +24,11 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
-import dev.belay.decision.vm.words.Explanation;
-import dev.belay.model.Desired;
+import dev.belay.decision.vm.words.VmExplanation;
+import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.OnPowerOff;
-import dev.belay.model.Shutdown;
+import dev.belay.model.ShutdownPolicy;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Nested;
@@ -36,146 +36,146 @@ import org.junit.jupiter.api.Test;
 
 /** A VM whose guest switches itself off, or is of no use although it runs. */
 class VmGuestTest {
-    private static final Running RUNNING = new Running(wanted(), RIGHT);
-    private static final Lockstep LOCKSTEP = new Lockstep(paired().at(E8), RIGHT, SECONDARY);
-    private static final VmInput OFF =
-            new VmInput.ReplicaGone(RIGHT, Cause.POWERED_OFF, "the guest powered off");
+    private static final Running RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
+    private static final Lockstep LOCKSTEP = new Lockstep(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA);
+    private static final VmInput POWERED_OFF =
+            new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.POWERED_OFF, "the guest powered off");
 
-    private static Accepted<VmEvent, VmAction> decided(VmState state, VmInput input) {
-        var decision = VmLife.decide(state, BOTH, input);
+    private static Accepted<VmEvent, VmAction> assertAccepted(VmState state, VmInput input) {
+        var decision = VmStateMachine.decide(state, BOTH_UP, input);
         assertThat(decision).as("%s on %s", input, state).isInstanceOf(Accepted.class);
         return (Accepted<VmEvent, VmAction>) decision;
     }
 
-    private static VmState hears(VmState state, VmInput input) {
-        return after(state, decided(state, input).events());
+    private static VmState stateAfter(VmState state, VmInput input) {
+        return applyEvents(state, assertAccepted(state, input).events());
     }
 
-    private static Vm startsAgain() {
-        return Vm.created(
-                        SPEC.withShutdown(new Shutdown(OnPowerOff.RESTART, 600)),
-                        Desired.RUNNING,
+    private static Vm vmThatRestartsOnPowerOff() {
+        return Vm.create(
+                        SPEC.withShutdown(new ShutdownPolicy(OnPowerOff.RESTART, 600)),
+                        DesiredState.RUNNING,
                         new Epoch(6))
-                .at(RIGHT.epoch())
-                .hasRun();
+                .with(ALPHA_REPLICA.epoch())
+                .withRunRecorded();
     }
 
     @Nested
-    class ThatSwitchesItselfOff {
+    class WhenGuestPowersOff {
         @Test
-        void staysOffAndHasNotFailed() {
-            var off = hears(RUNNING, OFF);
+        void staysStoppedWithoutCountingFailure() {
+            var stopped = stateAfter(RUNNING, POWERED_OFF);
 
-            assertThat(off)
+            assertThat(stopped)
                     .isInstanceOfSatisfying(
                             Stopped.class,
                             s -> {
-                                assertThat(s.vm().desired()).isEqualTo(Desired.STOPPED);
+                                assertThat(s.vm().desired()).isEqualTo(DesiredState.STOPPED);
                                 assertThat(s.vm().failures()).isZero();
                                 assertThat(s.vm().failoverCount()).isZero();
                             });
-            assertThat(Explanation.of(off, BOTH.view()))
+            assertThat(VmExplanation.of(stopped, BOTH_UP.view()))
                     .startsWith("Stopped at " + AT + ": the guest powered off.");
         }
 
         @Test
-        void startsAgainWhenItsUserSaysSo() {
-            var started = hears(off(), new VmInput.Start());
+        void restartsOnUserRequest() {
+            var afterStartRequest = stateAfter(poweredOffState(), new VmInput.Start());
 
-            assertThat(VmLife.vm(started).isWanted()).isTrue();
-            assertThat(VmLife.vm(started).trouble()).isEmpty();
+            assertThat(VmStateMachine.vm(afterStartRequest).shouldRun()).isTrue();
+            assertThat(VmStateMachine.vm(afterStartRequest).problem()).isEmpty();
         }
 
-        private static VmState off() {
-            return hears(RUNNING, OFF);
-        }
-
-        @Test
-        void startsAgainByItselfWhereItsSpecificationSaysSo() {
-            var again = hears(new Running(startsAgain(), RIGHT), OFF);
-
-            assertThat(again).isInstanceOf(Starting.class);
-            assertThat(VmLife.vm(again).failoverCount()).as("nothing failed").isZero();
-            assertThat(VmLife.vm(again).failures()).as("for the pauses").isEqualTo(1);
+        private static VmState poweredOffState() {
+            return stateAfter(RUNNING, POWERED_OFF);
         }
 
         @Test
-        void endsBothOfAPair() {
-            var decision = decided(LOCKSTEP, new VmInput.GuestSwitchedOff(RIGHT));
-            var ending = after(LOCKSTEP, decision.events());
+        void restartsAutomaticallyWhenPolicyIsRestart() {
+            var starting = stateAfter(new Running(vmThatRestartsOnPowerOff(), ALPHA_REPLICA), POWERED_OFF);
+
+            assertThat(starting).isInstanceOf(Starting.class);
+            assertThat(VmStateMachine.vm(starting).failoverCount()).as("nothing failed").isZero();
+            assertThat(VmStateMachine.vm(starting).failures()).as("for the pauses").isEqualTo(1);
+        }
+
+        @Test
+        void stopsBothLockstepReplicas() {
+            var decision = assertAccepted(LOCKSTEP, new VmInput.LockstepGuestPoweredOff(ALPHA_REPLICA));
+            var stopping = applyEvents(LOCKSTEP, decision.events());
 
             assertThat(decision.actions())
                     .containsExactly(
-                            new VmAction.StopReplica(SECONDARY, true),
-                            new VmAction.StopReplica(RIGHT, true));
-            assertThat(ending).isInstanceOf(Stopping.class);
-            assertThat(VmLife.vm(ending).failoverCount()).isZero();
-            assertThat(hears(ending, new VmInput.ReplicaGone(RIGHT, Cause.STOPPED, "killed")))
+                            new VmAction.StopReplica(BETA_REPLICA, true),
+                            new VmAction.StopReplica(ALPHA_REPLICA, true));
+            assertThat(stopping).isInstanceOf(Stopping.class);
+            assertThat(VmStateMachine.vm(stopping).failoverCount()).isZero();
+            assertThat(stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "killed")))
                     .isInstanceOf(Stopped.class);
         }
 
         @Test
-        void endsBothOfAPairWhoseFirstQemuIsGoneAlready() {
-            assertThat(hears(LOCKSTEP, OFF)).isInstanceOf(Stopped.class);
+        void stopsLockstepVmWhenPrimaryHasAlreadyExited() {
+            assertThat(stateAfter(LOCKSTEP, POWERED_OFF)).isInstanceOf(Stopped.class);
         }
 
         /** The second one may be ahead of what clients have heard. */
         @Test
-        void isNotBelievedOfTheSecondOfAPair() {
-            assertThat(VmLife.decide(LOCKSTEP, BOTH, new VmInput.GuestSwitchedOff(SECONDARY)))
+        void ignoresPowerOffOfSecondary() {
+            assertThat(VmStateMachine.decide(LOCKSTEP, BOTH_UP, new VmInput.LockstepGuestPoweredOff(BETA_REPLICA)))
                     .isInstanceOf(Ignored.class);
         }
     }
 
     @Nested
-    class InTrouble {
-        private static final Optional<String> WHAT = Optional.of("its disk 'data' has no room");
+    class WhenGuestIsUnhealthy {
+        private static final Optional<String> PROBLEM = Optional.of("its disk 'data' has no room");
 
         @Test
-        void isToldOnceUntilItIsWell() {
-            var seen = new VmInput.TroubleSeen(RIGHT, WHAT);
-            var ill = hears(RUNNING, seen);
+        void recordsProblemOnceAndClearsItOnRecovery() {
+            var report = new VmInput.GuestHealthReported(ALPHA_REPLICA, PROBLEM);
+            var unhealthy = stateAfter(RUNNING, report);
 
-            assertThat(ill).isInstanceOf(Running.class);
-            assertThat(Explanation.of(ill, BOTH.view()))
+            assertThat(unhealthy).isInstanceOf(Running.class);
+            assertThat(VmExplanation.of(unhealthy, BOTH_UP.view()))
                     .startsWith("Since " + AT + ": its disk 'data' has no room. Running on");
-            assertThat(Explanation.protection(RUNNING, BOTH.view()))
-                    .isEqualTo(Explanation.Protection.PROTECTED);
-            assertThat(Explanation.protection(ill, BOTH.view()))
-                    .isEqualTo(Explanation.Protection.DEGRADED);
-            assertThat(VmLife.decide(ill, BOTH, seen)).isInstanceOf(Ignored.class);
-            assertThat(VmPending.pending(ill)).contains(new VmAction.AskTrouble(RIGHT));
+            assertThat(VmExplanation.protection(RUNNING, BOTH_UP.view()))
+                    .isEqualTo(VmExplanation.Protection.PROTECTED);
+            assertThat(VmExplanation.protection(unhealthy, BOTH_UP.view()))
+                    .isEqualTo(VmExplanation.Protection.DEGRADED);
+            assertThat(VmStateMachine.decide(unhealthy, BOTH_UP, report)).isInstanceOf(Ignored.class);
+            assertThat(VmPendingActions.pendingActions(unhealthy)).contains(new VmAction.CheckGuestHealth(ALPHA_REPLICA));
 
-            var well = hears(ill, new VmInput.TroubleSeen(RIGHT, Optional.empty()));
-            assertThat(well).isEqualTo(RUNNING);
-            assertThat(VmPending.pending(well)).doesNotContain(new VmAction.AskTrouble(RIGHT));
+            var recovered = stateAfter(unhealthy, new VmInput.GuestHealthReported(ALPHA_REPLICA, Optional.empty()));
+            assertThat(recovered).isEqualTo(RUNNING);
+            assertThat(VmPendingActions.pendingActions(recovered)).doesNotContain(new VmAction.CheckGuestHealth(ALPHA_REPLICA));
         }
 
         @Test
-        void ofAnEarlierRunIsOver() {
-            assertThat(VmLife.decide(RUNNING, BOTH, new VmInput.TroubleSeen(SECONDARY, WHAT)))
+        void ignoresReportFromOtherReplica() {
+            assertThat(VmStateMachine.decide(RUNNING, BOTH_UP, new VmInput.GuestHealthReported(BETA_REPLICA, PROBLEM)))
                     .isInstanceOf(Ignored.class);
         }
 
         @Test
-        void saysThatItHadToBeKilled() {
-            var killed = "killed after 600 s: its guest had not switched itself off";
-            var stopping = hears(RUNNING, new VmInput.Stop(false));
-            var told = hears(stopping, new VmInput.TroubleSeen(RIGHT, Optional.of(killed)));
-            var gone = decided(told, new VmInput.ReplicaGone(RIGHT, Cause.STOPPED, killed));
+        void reportsKillAfterShutdownTimeout() {
+            var killReason = "killed after 600 s: its guest had not switched itself off";
+            var stopping = stateAfter(RUNNING, new VmInput.Stop(false));
+            var withProblem = stateAfter(stopping, new VmInput.GuestHealthReported(ALPHA_REPLICA, Optional.of(killReason)));
+            var decision = assertAccepted(withProblem, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, killReason));
 
-            assertThat(gone.events()).contains(new VmEvent.ReplicaEnded(AT, RIGHT, killed, false));
-            assertThat(Explanation.of(after(told, gone.events()), BOTH.view()))
-                    .startsWith("Stopped at " + AT + ": " + killed);
+            assertThat(decision.events()).contains(new VmEvent.ReplicaEnded(AT, ALPHA_REPLICA, killReason, false));
+            assertThat(VmExplanation.of(applyEvents(withProblem, decision.events()), BOTH_UP.view()))
+                    .startsWith("Stopped at " + AT + ": " + killReason);
         }
     }
 
     @Test
-    void aStopWithoutTroubleIsAsDesired() {
-        var stopping = hears(RUNNING, new VmInput.Stop(false));
-        var stopped = hears(stopping, new VmInput.ReplicaGone(RIGHT, Cause.STOPPED, "stopped"));
+    void explainsThatVmWasStoppedOnRequest() {
+        var stopping = stateAfter(RUNNING, new VmInput.Stop(false));
+        var stopped = stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "stopped"));
 
-        assertThat(Explanation.of(stopped, BOTH.view())).startsWith("Stopped as requested.");
-        assertThat(VmPending.pending(stopped)).isEqualTo(List.of());
+        assertThat(VmExplanation.of(stopped, BOTH_UP.view())).startsWith("Stopped as requested.");
+        assertThat(VmPendingActions.pendingActions(stopped)).isEqualTo(List.of());
     }
 }

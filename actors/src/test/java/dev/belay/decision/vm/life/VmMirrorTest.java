@@ -3,54 +3,54 @@ package dev.belay.decision.vm.life;
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
-import static dev.belay.decision.Samples.BOTH;
-import static dev.belay.decision.Samples.DISARMED;
+import static dev.belay.decision.Samples.BOTH_UP;
+import static dev.belay.decision.Samples.FAILOVER_DISARMED;
 import static dev.belay.decision.Samples.E7;
 import static dev.belay.decision.Samples.E8;
-import static dev.belay.decision.Samples.EMPTYING_ALPHA;
-import static dev.belay.decision.Samples.EMPTYING_BETA;
+import static dev.belay.decision.Samples.EVACUATING_ALPHA;
+import static dev.belay.decision.Samples.EVACUATING_BETA;
 import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
 import static dev.belay.decision.Samples.I3;
-import static dev.belay.decision.Samples.MEMORY;
+import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.MIRROR_ADDRESS;
 import static dev.belay.decision.Samples.MIRROR_SPEC;
-import static dev.belay.decision.Samples.ONLY_BETA;
+import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.PROOF;
-import static dev.belay.decision.Samples.RESTARTING_ALPHA;
-import static dev.belay.decision.Samples.RIGHT;
-import static dev.belay.decision.Samples.SECONDARY;
-import static dev.belay.decision.Samples.after;
+import static dev.belay.decision.Samples.EVACUATING_ALPHA_WITH_RESTART;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
+import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.copied;
-import static dev.belay.decision.Samples.maintained;
-import static dev.belay.decision.Samples.right;
-import static dev.belay.decision.Samples.view;
+import static dev.belay.decision.Samples.mirroredVm;
+import static dev.belay.decision.Samples.serverInMaintenance;
+import static dev.belay.decision.Samples.runRight;
+import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.CopyStage;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
-import dev.belay.decision.Past;
-import dev.belay.decision.Qemu;
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.QemuInfo;
 import dev.belay.decision.Samples;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.decision.cluster.ClusterView.ServerView;
-import dev.belay.decision.server.Losses;
-import dev.belay.decision.server.ServerLifeTest;
+import dev.belay.decision.server.FailureHistory;
+import dev.belay.decision.server.ServerStateMachineTest;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.fit.Emptying;
-import dev.belay.decision.vm.fit.PairFit;
+import dev.belay.decision.vm.fit.EvacuationPolicy;
+import dev.belay.decision.vm.fit.PairEligibility;
 import dev.belay.decision.vm.state.DiskChange;
-import dev.belay.decision.vm.state.Refusal;
-import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.state.PlacementRefusal;
+import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.state.VmState.Copying;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Pairing;
@@ -60,15 +60,15 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
-import dev.belay.decision.vm.words.Departure;
-import dev.belay.decision.vm.words.Explanation;
-import dev.belay.decision.vm.words.Explanation.Protection;
-import dev.belay.model.Desired;
+import dev.belay.decision.vm.words.VmEvacuationStatus;
+import dev.belay.decision.vm.words.VmExplanation;
+import dev.belay.decision.vm.words.VmExplanation.Protection;
+import dev.belay.model.DesiredState;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.JournalGuard;
-import dev.belay.model.Level;
+import dev.belay.model.ProtectionLevel;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmSpec;
@@ -83,121 +83,121 @@ import org.junit.jupiter.api.Test;
  * the copy.
  */
 class VmMirrorTest {
-    private static final Running ALONE = new Running(copied(), RIGHT);
-    private static final Pairing PAIRING = new Pairing(copied(), RIGHT, BETA, List.of());
-    private static final Copying RAISING =
-            new Copying(copied().at(E8), RIGHT, SECONDARY, CopyStage.MIRROR, 0);
+    private static final Running UNMIRRORED = new Running(mirroredVm(), ALPHA_REPLICA);
+    private static final Pairing PAIRING = new Pairing(mirroredVm(), ALPHA_REPLICA, BETA, List.of());
+    private static final Syncing SYNCING =
+            new Syncing(mirroredVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 0);
     private static final Running MIRRORED =
-            new Running(copied().at(E8).mirroredBy(SECONDARY).newestOn(ALPHA), RIGHT);
+            new Running(mirroredVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
     private static final VmInput TICK = new VmInput.Tick();
-    private static final VmAction STOP_COPY = new VmAction.StopReplica(SECONDARY, true);
-    private static final VmAction GO_ON = new VmAction.GoSolo(RIGHT, SECONDARY);
-    private static final VmInput MISSED =
-            new VmInput.PartnerLost(RIGHT, SECONDARY, "a write did not reach both disks");
-    private static final VmInput COPY_GONE = new VmInput.ReplicaGone(SECONDARY, Cause.DIED, "oops");
-    private static final VmInput DIED = new VmInput.ReplicaGone(RIGHT, Cause.DIED, "oops");
+    private static final VmAction STOP_MIRROR = new VmAction.StopReplica(BETA_REPLICA, true);
+    private static final VmAction GO_SOLO = new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA);
+    private static final VmInput WRITE_MISSED =
+            new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "a write did not reach both disks");
+    private static final VmInput MIRROR_DIED = new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "oops");
+    private static final VmInput PRIMARY_DIED = new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "oops");
 
-    private static Accepted<VmEvent, VmAction> accepted(VmState state, Context now, VmInput input) {
-        var decision = VmLife.decide(state, now, input);
+    private static Accepted<VmEvent, VmAction> assertAccepted(VmState state, VmDecisionContext context, VmInput input) {
+        var decision = VmStateMachine.decide(state, context, input);
         assertThat(decision).as("%s on %s", input, state).isInstanceOf(Accepted.class);
         var accepted = (Accepted<VmEvent, VmAction>) decision;
-        VmRules.check(state, input, accepted);
+        VmDecisionInvariants.check(state, input, accepted);
         return accepted;
     }
 
-    private static VmState hears(VmState state, Context now, VmInput input) {
-        return after(state, accepted(state, now, input).events());
+    private static VmState stateAfter(VmState state, VmDecisionContext context, VmInput input) {
+        return applyEvents(state, assertAccepted(state, context, input).events());
     }
 
-    private static VmState hears(VmState state, VmInput input) {
-        return hears(state, BOTH, input);
+    private static VmState stateAfter(VmState state, VmInput input) {
+        return stateAfter(state, BOTH_UP, input);
     }
 
-    private static void assertIgnored(VmState state, Context now, VmInput input) {
-        assertThat(VmLife.decide(state, now, input))
+    private static void assertIgnored(VmState state, VmDecisionContext context, VmInput input) {
+        assertThat(VmStateMachine.decide(state, context, input))
                 .as("%s on %s", input, state)
                 .isInstanceOf(Ignored.class);
     }
 
-    private static VmInput lost(RunRight right) {
-        return new VmInput.ServerLost(right.server(), right.incarnation(), List.of());
+    private static VmInput serverLost(RunRight runRight) {
+        return new VmInput.ServerLost(runRight.server(), runRight.incarnation(), List.of());
     }
 
-    private static List<Departure> departures(Present state, Context now, boolean restartVms) {
-        return Departure.of(
-                ServerLifeTest.LIVE,
+    private static List<VmEvacuationStatus> evacuationStatuses(Present state, VmDecisionContext context, boolean restartVms) {
+        return VmEvacuationStatus.of(
+                ServerStateMachineTest.LIVE,
                 new ServerState.Maintenance(AT, restartVms),
                 List.of(state),
-                now.view());
+                context.view());
     }
 
     /** It lives, and nobody here hears it. */
-    private static ServerView silent(ServerView there) {
+    private static ServerView unreachable(ServerView server) {
         return new ServerView(
-                there.name(),
-                there.incarnation(),
+                server.name(),
+                server.incarnation(),
                 true,
                 false,
                 false,
                 false,
                 false,
-                there.freeMiB(),
-                there.memoryMiB(),
+                server.freeMiB(),
+                server.memoryMiB(),
                 Optional.empty(),
-                there.qemu());
+                server.qemu());
     }
 
     @Nested
-    class OnTheWay {
+    class InitialSync {
         @Test
-        void aRunningVmAsksAnotherServerForRoomButNoMemory() {
-            assertThat(accepted(ALONE, BOTH, TICK))
+        void mirrorReservesNoMemory() {
+            assertThat(assertAccepted(UNMIRRORED, BOTH_UP, TICK))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(new VmEvent.PairingTried(AT, BETA, List.of())),
                                     List.of(new VmAction.Reserve(BETA, E8, 0))));
-            assertThat(VmPending.pending(PAIRING)).contains(new VmAction.Reserve(BETA, E8, 0));
+            assertThat(VmPendingActions.pendingActions(PAIRING)).contains(new VmAction.Reserve(BETA, E8, 0));
         }
 
         /** It was asked for less than a raise to SYSTEM needs, say. */
         @Test
-        void aServerThatKeepsNothingAfterAllEndsIt() {
-            var refused = new VmInput.ReservationRefused(BETA, E8, "full");
-            assertThat(hears(RAISING, refused)).isInstanceOf(VmState.GoingSolo.class);
-            assertIgnored(RAISING, BOTH, new VmInput.ReservationRefused(ALPHA, E8, "full"));
-            assertIgnored(RAISING, BOTH, new VmInput.ReservationRefused(BETA, E8.next(), "full"));
+        void abortsSyncWhenReservationIsRefusedLate() {
+            var refusal = new VmInput.ReservationRefused(BETA, E8, "full");
+            assertThat(stateAfter(SYNCING, refusal)).isInstanceOf(VmState.GoingSolo.class);
+            assertIgnored(SYNCING, BOTH_UP, new VmInput.ReservationRefused(ALPHA, E8, "full"));
+            assertIgnored(SYNCING, BOTH_UP, new VmInput.ReservationRefused(BETA, E8.next(), "full"));
         }
 
         @Test
-        void itBeginsAsSoonAsTheVmRuns() {
-            var starting = new Starting(copied(), RIGHT);
-            assertThat(hears(starting, new VmInput.ReplicaStarted(RIGHT, "pid 1", List.of())))
+        void startsCreatingMirrorAsSoonAsVmRuns() {
+            var starting = new Starting(mirroredVm(), ALPHA_REPLICA);
+            assertThat(stateAfter(starting, new VmInput.ReplicaStarted(ALPHA_REPLICA, "pid 1", List.of())))
                     .isInstanceOf(Pairing.class);
         }
 
         @Test
-        void aServerWithoutFreeMemoryTakesACopy() {
-            var full = context(view(ALPHA, I2, 0), view(BETA, I1, 0));
-            assertThat(hears(ALONE, full, TICK)).isInstanceOf(Pairing.class);
+        void serverWithoutFreeMemoryCanHostMirror() {
+            var noCapacity = context(upServer(ALPHA, I2, 0), upServer(BETA, I1, 0));
+            assertThat(stateAfter(UNMIRRORED, noCapacity, TICK)).isInstanceOf(Pairing.class);
         }
 
         /** No memory is sent, so nothing has to understand it. */
         @Test
-        void whichQemuTheServersHaveDoesNotMatter() {
-            var unproven =
-                    new Qemu("9.2.0", "pc", "tcg", "max", Optional.of("lockstep is not proven"));
-            for (var qemu : List.of(Samples.OTHER_QEMU, unproven)) {
-                for (var now :
+        void qemuVersionsNeedNotMatch() {
+            var unverified =
+                    new QemuInfo("9.2.0", "pc", "tcg", "max", Optional.of("lockstep is not proven"));
+            for (var qemu : List.of(Samples.OTHER_QEMU, unverified)) {
+                for (var context :
                         List.of(
-                                context(view(ALPHA, I2, 8192), view(BETA, I1, 4096, qemu)),
-                                context(view(ALPHA, I2, 8192, qemu), view(BETA, I1, 4096)))) {
-                    assertThat(hears(ALONE, now, TICK)).isInstanceOf(Pairing.class);
+                                context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 4096, qemu)),
+                                context(upServer(ALPHA, I2, 8192, qemu), upServer(BETA, I1, 4096)))) {
+                    assertThat(stateAfter(UNMIRRORED, context, TICK)).isInstanceOf(Pairing.class);
                     assertThat(
-                                    PairFit.candidates(
-                                            copied(),
+                                    PairEligibility.candidates(
+                                            mirroredVm(),
                                             PairPurpose.LOCKSTEP,
-                                            now.view(),
-                                            RIGHT,
+                                            context.view(),
+                                            ALPHA_REPLICA,
                                             List.of()))
                             .as("at level SYSTEM it does")
                             .isEmpty();
@@ -206,285 +206,285 @@ class VmMirrorTest {
         }
 
         @Test
-        void theCopyIsANewEpochThatTheJournalGuards() {
-            var granted = new VmEvent.PairGranted(AT, RIGHT, SECONDARY);
-            assertThat(accepted(PAIRING, BOTH, new VmInput.Reserved(BETA, I1, E8)))
+        void mirrorGetsNewEpoch() {
+            var granted = new VmEvent.PairGranted(AT, ALPHA_REPLICA, BETA_REPLICA);
+            assertThat(assertAccepted(PAIRING, BOTH_UP, new VmInput.Reserved(BETA, I1, E8)))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(granted),
                                     List.of(
                                             new VmAction.PrepareSecondary(
-                                                    SECONDARY,
-                                                    RIGHT,
+                                                    BETA_REPLICA,
+                                                    ALPHA_REPLICA,
                                                     PairPurpose.MIRROR,
                                                     MIRROR_SPEC,
-                                                    Past.RAN))));
-            assertThat(after(PAIRING, List.of(granted))).isEqualTo(RAISING);
-            assertThat(VmPending.pending(RAISING))
+                                                    DiskHistory.HAS_RUN))));
+            assertThat(applyEvents(PAIRING, List.of(granted))).isEqualTo(SYNCING);
+            assertThat(VmPendingActions.pendingActions(SYNCING))
                     .contains(
                             new VmAction.PrepareSecondary(
-                                    SECONDARY, RIGHT, PairPurpose.MIRROR, MIRROR_SPEC, Past.RAN),
+                                    BETA_REPLICA, ALPHA_REPLICA, PairPurpose.MIRROR, MIRROR_SPEC, DiskHistory.HAS_RUN),
                             new VmAction.Reserve(BETA, E8, 0));
             assertThat(
-                            accepted(
-                                            RAISING,
-                                            BOTH,
-                                            new VmInput.SecondaryReady(SECONDARY, MIRROR_ADDRESS))
+                            assertAccepted(
+                                            SYNCING,
+                                            BOTH_UP,
+                                            new VmInput.SecondaryReady(BETA_REPLICA, MIRROR_ADDRESS))
                                     .actions())
-                    .containsExactly(new VmAction.RaisePair(RIGHT, SECONDARY, MIRROR_ADDRESS));
+                    .containsExactly(new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, MIRROR_ADDRESS));
         }
 
         @Test
-        void progressIsStoredInStepsAndNeverTakenForThatOfAPair() {
-            assertIgnored(RAISING, BOTH, advanced(CopyStage.MIRROR, 9));
-            assertThat(hears(RAISING, advanced(CopyStage.MIRROR, 10)))
-                    .isEqualTo(new Copying(RAISING.vm(), RIGHT, SECONDARY, CopyStage.MIRROR, 10));
-            assertIgnored(RAISING, BOTH, advanced(CopyStage.MEMORY, 90));
-            var pair = new Copying(copied().at(Level.SYSTEM), RIGHT, SECONDARY, CopyStage.DISKS, 0);
-            assertIgnored(pair, BOTH, advanced(CopyStage.MIRROR, 90));
+        void recordsProgressOfCurrentStageInTenPercentSteps() {
+            assertIgnored(SYNCING, BOTH_UP, syncAdvanced(SyncStage.MIRROR, 9));
+            assertThat(stateAfter(SYNCING, syncAdvanced(SyncStage.MIRROR, 10)))
+                    .isEqualTo(new Syncing(SYNCING.vm(), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 10));
+            assertIgnored(SYNCING, BOTH_UP, syncAdvanced(SyncStage.MEMORY, 90));
+            var lockstepSync = new Syncing(mirroredVm().with(ProtectionLevel.SYSTEM), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0);
+            assertIgnored(lockstepSync, BOTH_UP, syncAdvanced(SyncStage.MIRROR, 90));
         }
 
-        private static VmInput advanced(CopyStage stage, int percent) {
-            return new VmInput.RaiseAdvanced(RIGHT, SECONDARY, stage, percent);
+        private static VmInput syncAdvanced(SyncStage stage, int percent) {
+            return new VmInput.SyncAdvanced(ALPHA_REPLICA, BETA_REPLICA, stage, percent);
         }
 
         @Test
-        void bothHaveTheNewestBytesAtTheWordOfBothServers() {
-            var raised = new VmInput.PairRaised(RIGHT, SECONDARY, List.of());
-            assertThat(accepted(RAISING, BOTH, raised).actions())
-                    .contains(new VmAction.AwaitLockstep(SECONDARY, RIGHT));
-            var reached = new VmEvent.MirrorReached(AT, RIGHT, SECONDARY);
-            assertThat(accepted(RAISING, BOTH, new VmInput.LockstepSeen(RIGHT, SECONDARY)))
+        void bothCopiesAreUpToDateOnceBothServersConfirm() {
+            var syncCompleted = new VmInput.SyncCompleted(ALPHA_REPLICA, BETA_REPLICA, List.of());
+            assertThat(assertAccepted(SYNCING, BOTH_UP, syncCompleted).actions())
+                    .contains(new VmAction.AwaitSync(BETA_REPLICA, ALPHA_REPLICA));
+            var mirrorReached = new VmEvent.MirrorReached(AT, ALPHA_REPLICA, BETA_REPLICA);
+            assertThat(assertAccepted(SYNCING, BOTH_UP, new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA)))
                     .isEqualTo(
                             Samples.accepted(
-                                    List.of(reached),
-                                    List.of(new VmAction.SettleAfter(VmRecovery.SETTLED, E8))));
-            var running = (Running) after(RAISING, List.of(reached));
-            assertThat(running.right()).isEqualTo(RIGHT);
-            assertThat(running.vm().mirror()).contains(SECONDARY);
-            assertThat(running.vm().legs()).containsExactly(ALPHA, BETA);
-            assertThat(reached.guards())
+                                    List.of(mirrorReached),
+                                    List.of(new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, E8))));
+            var running = (Running) applyEvents(SYNCING, List.of(mirrorReached));
+            assertThat(running.runRight()).isEqualTo(ALPHA_REPLICA);
+            assertThat(running.vm().mirror()).contains(BETA_REPLICA);
+            assertThat(running.vm().upToDateServers()).containsExactly(ALPHA, BETA);
+            assertThat(mirrorReached.guards())
                     .containsExactly(
                             new JournalGuard.Grants(ALPHA, I2), new JournalGuard.Grants(BETA, I1));
-            assertIgnored(running, BOTH, raised);
-            assertIgnored(running, BOTH, new VmInput.LockstepSeen(RIGHT, SECONDARY));
+            assertIgnored(running, BOTH_UP, syncCompleted);
+            assertIgnored(running, BOTH_UP, new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
         }
 
         @Test
-        void itIsNotStoredWhenOneOfTheTwoIsLost() {
-            assertIgnored(RAISING, ONLY_BETA, new VmInput.LockstepSeen(RIGHT, SECONDARY));
+        void ignoresConfirmationAfterServerLoss() {
+            assertIgnored(SYNCING, ONLY_BETA_UP, new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
         }
 
         @Test
-        void oneThatIsOverdueIsGivenUp() {
-            var overdue = accepted(RAISING, BOTH, new VmInput.RaiseOverdue(E8));
-            assertThat(overdue.actions()).containsExactly(GO_ON, STOP_COPY);
-            var solo = (GoingSolo) after(RAISING, overdue.events());
-            assertThat(solo.vm().legs()).containsExactly(ALPHA);
-            var alone = hears(solo, new VmInput.SoloDone(RIGHT, SECONDARY, List.of()));
-            assertThat(Explanation.of(alone, BOTH.view()))
+        void abortsSyncOnTimeout() {
+            var decision = assertAccepted(SYNCING, BOTH_UP, new VmInput.SyncTimedOut(E8));
+            assertThat(decision.actions()).containsExactly(GO_SOLO, STOP_MIRROR);
+            var solo = (GoingSolo) applyEvents(SYNCING, decision.events());
+            assertThat(solo.vm().upToDateServers()).containsExactly(ALPHA);
+            var unmirrored = stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+            assertThat(VmExplanation.of(unmirrored, BOTH_UP.view()))
                     .contains("Only this server has")
                     .contains("beta: the second server did not confirm within 10 s");
         }
 
         @Test
-        void aPrimaryThatIsLostEarlyIsWaitedFor() {
-            var state = hears(RAISING, lost(RIGHT));
+        void mirrorStaysOutdatedWhenPrimaryIsLostDuringSync() {
+            var state = stateAfter(SYNCING, serverLost(ALPHA_REPLICA));
             assertThat(state).isInstanceOf(FailingOver.class);
-            assertThat(VmLife.vm(state).legs()).containsExactly(ALPHA);
+            assertThat(VmStateMachine.vm(state).upToDateServers()).containsExactly(ALPHA);
         }
 
         @Test
-        void oneThatEndsEarlyIsTriedAgainAfterAPause() {
-            var solo = hears(RAISING, COPY_GONE);
-            var done = accepted(solo, BOTH, new VmInput.SoloDone(RIGHT, SECONDARY, List.of()));
-            assertThat(done.actions())
-                    .containsExactly(new VmAction.WakeAfter(Duration.ofSeconds(1), E8));
-            var alone = after(solo, done.events());
-            assertThat(hears(alone, new VmInput.BackOffOver(E8))).isInstanceOf(Pairing.class);
+        void retriesAfterBackoffWhenMirrorDies() {
+            var solo = stateAfter(SYNCING, MIRROR_DIED);
+            var decision = assertAccepted(solo, BOTH_UP, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+            assertThat(decision.actions())
+                    .containsExactly(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), E8));
+            var unmirrored = applyEvents(solo, decision.events());
+            assertThat(stateAfter(unmirrored, new VmInput.BackOffElapsed(E8))).isInstanceOf(Pairing.class);
         }
 
         @Test
-        void itCountsAsAFailureUntilItHasLastedAWhile() {
-            var young = (Running) hears(RAISING, new VmInput.LockstepSeen(RIGHT, SECONDARY));
-            assertThat(young.vm().pursuit().failures()).isEqualTo(1);
-            assertThat(VmPending.pending(young))
-                    .contains(new VmAction.SettleAfter(VmRecovery.SETTLED, E8));
-            var settled = (Running) hears(young, new VmInput.Settled(E8));
-            assertThat(settled.vm().pursuit().failures()).isZero();
-            assertIgnored(settled, BOTH, new VmInput.Settled(E8));
+        void newMirrorCountsTowardBackoffUntilStable() {
+            var newlyMirrored = (Running) stateAfter(SYNCING, new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
+            assertThat(newlyMirrored.vm().secondarySearch().failures()).isEqualTo(1);
+            assertThat(VmPendingActions.pendingActions(newlyMirrored))
+                    .contains(new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, E8));
+            var stable = (Running) stateAfter(newlyMirrored, new VmInput.Stabilized(E8));
+            assertThat(stable.vm().secondarySearch().failures()).isZero();
+            assertIgnored(stable, BOTH_UP, new VmInput.Stabilized(E8));
         }
 
         /** The guest ran for long enough; its copy did not. */
         @Test
-        void itDoesNotSettleWithItsGuest() {
-            var young = new Running(MIRRORED.vm().failed(1).pursuing(1, List.of()), RIGHT);
-            var after = (Running) hears(young, new VmInput.Settled(E7));
-            assertThat(after.vm().failures()).isZero();
-            assertThat(after.vm().pursuit().failures()).isEqualTo(1);
+        void guestStabilizationKeepsMirrorFailureCount() {
+            var newlyMirrored = new Running(MIRRORED.vm().withFailures(1).withSecondarySearch(1, List.of()), ALPHA_REPLICA);
+            var stabilized = (Running) stateAfter(newlyMirrored, new VmInput.Stabilized(E7));
+            assertThat(stabilized.vm().failures()).isZero();
+            assertThat(stabilized.vm().secondarySearch().failures()).isEqualTo(1);
         }
     }
 
     @Nested
-    class NotSought {
+    class MirrorEligibility {
         @Test
-        void forAVmThatIsPinnedOrHasNoSuchDisk() {
+        void createsNoMirrorWithLocalDiskOrOnlySharedDisks() {
             for (var kind : List.of(DiskKind.LOCAL, DiskKind.SHARED)) {
-                for (var also : List.of(true, false)) {
-                    var vm = vm(with(kind, also && kind == DiskKind.LOCAL));
-                    assertIgnored(new Running(vm, RIGHT), BOTH, TICK);
+                for (var addMirroredDisk : List.of(true, false)) {
+                    var vm = vm(specWithDisk(kind, addMirroredDisk && kind == DiskKind.LOCAL));
+                    assertIgnored(new Running(vm, ALPHA_REPLICA), BOTH_UP, TICK);
                 }
             }
         }
 
         private static Vm vm(VmSpec spec) {
-            return Vm.created(spec, Desired.RUNNING, Epoch.NONE).at(E7);
+            return Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).with(E7);
         }
 
-        private static VmSpec with(DiskKind kind, boolean alsoMirrored) {
-            var other = new DiskSpec("data", kind, Optional.of("/srv/data.raw"), "raw", 0);
-            return VmSpec.of(MIRROR_SPEC.name(), MEMORY)
+        private static VmSpec specWithDisk(DiskKind kind, boolean addMirroredDisk) {
+            var dataDisk = new DiskSpec("data", kind, Optional.of("/srv/data.raw"), "raw", 0);
+            return VmSpec.of(MIRROR_SPEC.name(), MEMORY_MIB)
                     .withDisks(
-                            alsoMirrored
-                                    ? List.of(MIRROR_SPEC.disks().getFirst(), other)
-                                    : List.of(other))
+                            addMirroredDisk
+                                    ? List.of(MIRROR_SPEC.disks().getFirst(), dataDisk)
+                                    : List.of(dataDisk))
                     .withPriority(0);
         }
 
         @Test
-        void forAVmThatIsNotWanted() {
-            var stopped = copied().desiring(Desired.STOPPED, false);
-            assertThat(stopped.wantsMirror()).isFalse();
+        void stoppedVmNeedsNoMirror() {
+            var stopped = mirroredVm().withDesiredState(DesiredState.STOPPED, false);
+            assertThat(stopped.needsMirror()).isFalse();
         }
 
         @Test
-        void twice() {
-            assertIgnored(MIRRORED, BOTH, TICK);
-            assertIgnored(MIRRORED, BOTH, new VmInput.BackOffOver(E8));
+        void createsNoSecondMirror() {
+            assertIgnored(MIRRORED, BOTH_UP, TICK);
+            assertIgnored(MIRRORED, BOTH_UP, new VmInput.BackOffElapsed(E8));
         }
 
         @Test
-        void whileMovesAreDisarmed() {
-            assertRefused(DISARMED, "disarmed until");
+        void createsNoMirrorWhileFailoverIsDisarmed() {
+            assertNoMirrorCreated(FAILOVER_DISARMED, "disarmed until");
         }
 
         @Test
-        void onAServerInMaintenance() {
-            assertRefused(EMPTYING_BETA, "beta: it is in maintenance");
+        void createsNoMirrorOnServerInMaintenance() {
+            assertNoMirrorCreated(EVACUATING_BETA, "beta: it is in maintenance");
         }
 
         /** That is advice: a copy there is better than none. */
         @Test
-        void onAServerInQuarantineWhereThereIsAnother() {
-            var quarantined = often(view(BETA, I1, 4096));
-            var alone = context(view(ALPHA, I2, 8192), quarantined);
-            assertThat(hears(ALONE, alone, TICK))
+        void usesQuarantinedServerOnlyAsLastResort() {
+            var quarantined = quarantined(upServer(BETA, I1, 4096));
+            var twoServers = context(upServer(ALPHA, I2, 8192), quarantined);
+            assertThat(stateAfter(UNMIRRORED, twoServers, TICK))
                     .isInstanceOfSatisfying(
-                            Pairing.class, it -> assertThat(it.candidate()).isEqualTo(BETA));
-            assertThat(Explanation.protection(MIRRORED, alone.view()))
+                            Pairing.class, pairing -> assertThat(pairing.candidate()).isEqualTo(BETA));
+            assertThat(VmExplanation.protection(MIRRORED, twoServers.view()))
                     .isEqualTo(Protection.PROTECTED);
-            var another = context(view(ALPHA, I2, 8192), quarantined, view(GAMMA, I1, 4096));
-            assertThat(hears(ALONE, another, TICK))
+            var threeServers = context(upServer(ALPHA, I2, 8192), quarantined, upServer(GAMMA, I1, 4096));
+            assertThat(stateAfter(UNMIRRORED, threeServers, TICK))
                     .isInstanceOfSatisfying(
-                            Pairing.class, it -> assertThat(it.candidate()).isEqualTo(GAMMA));
+                            Pairing.class, pairing -> assertThat(pairing.candidate()).isEqualTo(GAMMA));
         }
 
         /** It was lost so often that it is quarantined. */
-        private static ServerView often(ServerView there) {
+        private static ServerView quarantined(ServerView server) {
             return new ServerView(
-                    there.name(),
-                    there.incarnation(),
+                    server.name(),
+                    server.incarnation(),
                     true,
                     true,
                     false,
                     true,
                     false,
-                    there.freeMiB(),
-                    there.memoryMiB(),
+                    server.freeMiB(),
+                    server.memoryMiB(),
                     Optional.empty(),
-                    there.qemu());
+                    server.qemu());
         }
 
-        private static void assertRefused(Context now, String why) {
-            var state = hears(ALONE, now, TICK);
+        private static void assertNoMirrorCreated(VmDecisionContext context, String reason) {
+            var state = stateAfter(UNMIRRORED, context, TICK);
             assertThat(state).isInstanceOf(Running.class);
-            assertThat(Explanation.of(state, now.view())).contains("Only this server has", why);
-            assertThat(Explanation.protection(state, now.view())).isEqualTo(Protection.DEGRADED);
-            assertIgnored(state, now, TICK);
-            assertThat(hears(state, BOTH, TICK)).isInstanceOf(Pairing.class);
+            assertThat(VmExplanation.of(state, context.view())).contains("Only this server has", reason);
+            assertThat(VmExplanation.protection(state, context.view())).isEqualTo(Protection.DEGRADED);
+            assertIgnored(state, context, TICK);
+            assertThat(stateAfter(state, BOTH_UP, TICK)).isInstanceOf(Pairing.class);
         }
     }
 
     @Nested
-    class TheCopyIsLeft {
-        private static void assertLeft(VmInput input, Context now) {
-            var decision = accepted(MIRRORED, now, input);
-            assertThat(decision.actions()).startsWith(GO_ON, STOP_COPY);
-            var solo = (GoingSolo) after(MIRRORED, decision.events());
-            assertThat(solo.winner()).isEqualTo(RIGHT);
-            assertThat(solo.vm().legs()).containsExactly(ALPHA);
+    class DroppingMirror {
+        private static void assertMirrorDropped(VmInput input, VmDecisionContext context) {
+            var decision = assertAccepted(MIRRORED, context, input);
+            assertThat(decision.actions()).startsWith(GO_SOLO, STOP_MIRROR);
+            var solo = (GoingSolo) applyEvents(MIRRORED, decision.events());
+            assertThat(solo.winner()).isEqualTo(ALPHA_REPLICA);
+            assertThat(solo.vm().upToDateServers()).containsExactly(ALPHA);
             assertThat(solo.vm().mirror()).isEmpty();
-            assertThat(VmPending.pending(solo)).contains(GO_ON);
+            assertThat(VmPendingActions.pendingActions(solo)).contains(GO_SOLO);
         }
 
         /** safety.md 2: outdated in the journal first, then the write is acknowledged. */
         @Test
-        void whenItMissesAWrite() {
-            assertLeft(MISSED, BOTH);
-            var solo = hears(MIRRORED, MISSED);
-            assertThat(VmPending.pending(solo)).contains(STOP_COPY);
-            var alone = hears(solo, new VmInput.SoloDone(RIGHT, SECONDARY, List.of()));
-            assertThat(alone).isInstanceOf(Running.class);
-            var clear = hears(alone, new VmInput.ReplicaGone(SECONDARY, Cause.STOPPED, ""));
-            assertThat(hears(clear, new VmInput.BackOffOver(E8))).isInstanceOf(Pairing.class);
+        void dropsMirrorThatMissesWrite() {
+            assertMirrorDropped(WRITE_MISSED, BOTH_UP);
+            var solo = stateAfter(MIRRORED, WRITE_MISSED);
+            assertThat(VmPendingActions.pendingActions(solo)).contains(STOP_MIRROR);
+            var unmirrored = stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+            assertThat(unmirrored).isInstanceOf(Running.class);
+            var cleanedUp = stateAfter(unmirrored, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
+            assertThat(stateAfter(cleanedUp, new VmInput.BackOffElapsed(E8))).isInstanceOf(Pairing.class);
         }
 
         /** safety.md 7. */
         @Test
-        void butNotAtItsOwnWordThatThePrimaryIsGone() {
+        void ignoresPeerLossReportedByMirror() {
             assertIgnored(
-                    MIRRORED, BOTH, new VmInput.PartnerLost(SECONDARY, RIGHT, "no connection"));
+                    MIRRORED, BOTH_UP, new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no connection"));
         }
 
         @Test
-        void whenItsServersDiskDoesNotAnswer() {
-            assertLeft(new VmInput.ReplicaHung(SECONDARY, "its disk"), BOTH);
+        void dropsMirrorWhoseDiskHangs() {
+            assertMirrorDropped(new VmInput.ReplicaHung(BETA_REPLICA, "its disk"), BOTH_UP);
         }
 
         @Test
-        void whenItEndsOrItsServerIsLost() {
-            assertLeft(COPY_GONE, BOTH);
-            assertLeft(new VmInput.DiskFailed(SECONDARY, "root", "EIO"), BOTH);
-            assertLeft(lost(SECONDARY), BOTH);
-            assertLeft(new VmInput.FenceProved(BETA, I1, PROOF), BOTH);
+        void dropsMirrorWhenItOrItsServerFails() {
+            assertMirrorDropped(MIRROR_DIED, BOTH_UP);
+            assertMirrorDropped(new VmInput.DiskFailed(BETA_REPLICA, "root", "EIO"), BOTH_UP);
+            assertMirrorDropped(serverLost(BETA_REPLICA), BOTH_UP);
+            assertMirrorDropped(new VmInput.FenceProved(BETA, I1, PROOF), BOTH_UP);
         }
 
         @Test
-        void whenItsServerIsToBeEmpty() {
-            assertLeft(TICK, EMPTYING_BETA);
-            assertThat(departuresOfBeta(MIRRORED))
+        void dropsMirrorOnEvacuatedServer() {
+            assertMirrorDropped(TICK, EVACUATING_BETA);
+            assertThat(betaEvacuationStatuses(MIRRORED))
                     .containsExactly(
-                            new Departure(RIGHT.vm(), true, "dropping its mirror on this server"));
+                            new VmEvacuationStatus(ALPHA_REPLICA.vm(), true, "dropping its mirror on this server"));
         }
 
-        private static List<Departure> departuresOfBeta(Present state) {
-            var beta = new ServerState.Server(BETA, I1, "boot-b", 4096, Optional.of(Samples.TERMS));
-            return Departure.of(
-                    new ServerState.Fenced(beta, PROOF, Losses.NONE),
+        private static List<VmEvacuationStatus> betaEvacuationStatuses(Present state) {
+            var beta = new ServerState.Server(BETA, I1, "boot-b", 4096, Optional.of(Samples.LEASE_TERMS));
+            return VmEvacuationStatus.of(
+                    new ServerState.Fenced(beta, PROOF, FailureHistory.NONE),
                     new ServerState.Maintenance(AT, false),
                     List.of(state),
-                    EMPTYING_BETA.view());
+                    EVACUATING_BETA.view());
         }
 
         @Test
-        void forTheMemoryTooAtLevelSystem() {
-            var decision = accepted(MIRRORED, BOTH, new VmInput.Protect(Level.SYSTEM));
-            assertThat(decision.actions()).containsExactly(GO_ON, STOP_COPY);
-            var solo = after(MIRRORED, decision.events());
-            var alone = hears(solo, new VmInput.SoloDone(RIGHT, SECONDARY, List.of()));
-            var clear = hears(alone, new VmInput.ReplicaGone(SECONDARY, Cause.STOPPED, ""));
-            assertThat(accepted(clear, BOTH, TICK).actions())
-                    .containsExactly(new VmAction.Reserve(BETA, E8.next(), 2 * MEMORY));
+        void replacesMirrorWithSecondaryOnUpgradeToLockstep() {
+            var decision = assertAccepted(MIRRORED, BOTH_UP, new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
+            assertThat(decision.actions()).containsExactly(GO_SOLO, STOP_MIRROR);
+            var solo = applyEvents(MIRRORED, decision.events());
+            var unmirrored = stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+            var cleanedUp = stateAfter(unmirrored, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
+            assertThat(assertAccepted(cleanedUp, BOTH_UP, TICK).actions())
+                    .containsExactly(new VmAction.Reserve(BETA, E8.next(), 2 * MEMORY_MIB));
         }
 
         /**
@@ -492,480 +492,480 @@ class VmMirrorTest {
          * that was acknowledged.
          */
         @Test
-        void unlessThePrimaryDoesNotAnswer() {
-            var away = context(silent(view(ALPHA, I2, 8192)), view(BETA, I1, 4096));
-            for (var input : List.of(COPY_GONE, lost(SECONDARY))) {
-                assertIgnored(MIRRORED, away, input);
+        void keepsMirrorWhilePrimaryIsUnreachable() {
+            var alphaUnreachable = context(unreachable(upServer(ALPHA, I2, 8192)), upServer(BETA, I1, 4096));
+            for (var input : List.of(MIRROR_DIED, serverLost(BETA_REPLICA))) {
+                assertIgnored(MIRRORED, alphaUnreachable, input);
             }
-            assertThat(VmPending.pending(MIRRORED))
+            assertThat(VmPendingActions.pendingActions(MIRRORED))
                     .as("and is asked again")
                     .contains(
-                            new VmAction.Confirm(SECONDARY, Level.RESTART),
-                            new VmAction.AskStanding(BETA, I1));
-            var failing = hears(MIRRORED, lost(RIGHT));
-            assertThat(VmLife.vm(failing).legs()).containsExactly(ALPHA, BETA);
+                            new VmAction.CheckRunning(BETA_REPLICA, ProtectionLevel.RESTART),
+                            new VmAction.CheckIncarnation(BETA, I1));
+            var failingOver = stateAfter(MIRRORED, serverLost(ALPHA_REPLICA));
+            assertThat(VmStateMachine.vm(failingOver).upToDateServers()).containsExactly(ALPHA, BETA);
         }
 
         @Test
-        void whenThePrimaryAnswersAgainIfTheLevelWasRaisedMeanwhile() {
-            var away = context(silent(view(ALPHA, I2, 8192)), view(BETA, I1, 4096));
-            var raised = hears(MIRRORED, away, new VmInput.Protect(Level.SYSTEM));
-            assertThat(raised).isInstanceOf(Running.class);
-            assertThat(VmLife.vm(raised).legs()).containsExactly(ALPHA, BETA);
-            assertIgnored(raised, away, TICK);
-            assertIgnored(raised, BOTH, new VmInput.BackOffOver(E8));
-            assertThat(hears(raised, TICK)).isInstanceOf(GoingSolo.class);
+        void defersUpgradeToLockstepUntilPrimaryIsReachable() {
+            var alphaUnreachable = context(unreachable(upServer(ALPHA, I2, 8192)), upServer(BETA, I1, 4096));
+            var upgraded = stateAfter(MIRRORED, alphaUnreachable, new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
+            assertThat(upgraded).isInstanceOf(Running.class);
+            assertThat(VmStateMachine.vm(upgraded).upToDateServers()).containsExactly(ALPHA, BETA);
+            assertIgnored(upgraded, alphaUnreachable, TICK);
+            assertIgnored(upgraded, BOTH_UP, new VmInput.BackOffElapsed(E8));
+            assertThat(stateAfter(upgraded, TICK)).isInstanceOf(GoingSolo.class);
         }
 
         /** The journal would refuse it. */
         @Test
-        void notAtTheWordOfOneWhoseServerIsLost() {
-            assertIgnored(MIRRORED, ONLY_BETA, MISSED);
+        void ignoresMissedWriteReportedByLostServer() {
+            assertIgnored(MIRRORED, ONLY_BETA_UP, WRITE_MISSED);
         }
 
         @Test
-        void newsOfAnEarlierCopyAreNotTakenForThoseOfThisOne() {
-            var old = right(E8, GAMMA, I1);
-            var vm = copied().at(E8.next()).mirroredBy(right(E8.next(), BETA, I1));
-            var state = new Running(vm.newestOn(ALPHA), RIGHT);
-            assertThat(accepted(state, BOTH, new VmInput.PartnerLost(RIGHT, old, "gone")))
+        void keepsCurrentMirrorOnReportAboutEarlierMirror() {
+            var oldMirror = runRight(E8, GAMMA, I1);
+            var vm = mirroredVm().with(E8.next()).withMirror(runRight(E8.next(), BETA, I1));
+            var state = new Running(vm.withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
+            assertThat(assertAccepted(state, BOTH_UP, new VmInput.PeerLost(ALPHA_REPLICA, oldMirror, "gone")))
                     .isEqualTo(
-                            Samples.accepted(List.of(), List.of(new VmAction.GoSolo(RIGHT, old))));
-            assertIgnored(state, BOTH, new VmInput.ReplicaGone(old, Cause.STOPPED, ""));
+                            Samples.accepted(List.of(), List.of(new VmAction.GoSolo(ALPHA_REPLICA, oldMirror))));
+            assertIgnored(state, BOTH_UP, new VmInput.ReplicaGone(oldMirror, Cause.STOPPED, ""));
         }
     }
 
     @Nested
-    class ThePrimaryIsGone {
+    class PrimaryFailure {
         @Test
-        void itStartsOnItsServerAgainFromEitherCopy() {
-            var decision = accepted(MIRRORED, BOTH, DIED);
-            assertThat(decision.actions()).contains(STOP_COPY);
-            var starting = (Starting) after(MIRRORED, decision.events());
-            assertThat(starting.right()).isEqualTo(right(E8.next(), ALPHA, I2));
-            assertThat(starting.vm().legs()).containsExactly(ALPHA, BETA);
+        void restartsInPlaceWithBothCopiesUpToDate() {
+            var decision = assertAccepted(MIRRORED, BOTH_UP, PRIMARY_DIED);
+            assertThat(decision.actions()).contains(STOP_MIRROR);
+            var starting = (Starting) applyEvents(MIRRORED, decision.events());
+            assertThat(starting.runRight()).isEqualTo(runRight(E8.next(), ALPHA, I2));
+            assertThat(starting.vm().upToDateServers()).containsExactly(ALPHA, BETA);
             assertThat(starting.vm().mirror()).isEmpty();
             var running =
-                    hears(
+                    stateAfter(
                             starting,
-                            new VmInput.ReplicaStarted(starting.right(), "pid 2", List.of()));
-            assertThat(VmLife.vm(running).legs()).containsExactly(ALPHA);
+                            new VmInput.ReplicaStarted(starting.runRight(), "pid 2", List.of()));
+            assertThat(VmStateMachine.vm(running).upToDateServers()).containsExactly(ALPHA);
         }
 
         /** Nobody lives by a mirror's word, as one of two in lockstep does. */
         @Test
-        void theProofByLeaseIsEnoughAndNobodyWaitsForTheCopysEnd() {
-            var decision = accepted(MIRRORED, ONLY_BETA, lost(RIGHT));
+        void leaseExpiryAllowsRestartWithoutWaitingForMirror() {
+            var decision = assertAccepted(MIRRORED, ONLY_BETA_UP, serverLost(ALPHA_REPLICA));
             assertThat(decision.actions())
-                    .contains(STOP_COPY)
+                    .contains(STOP_MIRROR)
                     .noneMatch(VmAction.GoSolo.class::isInstance);
-            var failing = (FailingOver) after(MIRRORED, decision.events());
-            assertThat(VmPending.pending(failing)).contains(STOP_COPY);
-            assertThat(failing.vm().legs()).containsExactly(ALPHA, BETA);
-            var placing = hears(failing, ONLY_BETA, new VmInput.FenceProved(ALPHA, I2, PROOF));
+            var failingOver = (FailingOver) applyEvents(MIRRORED, decision.events());
+            assertThat(VmPendingActions.pendingActions(failingOver)).contains(STOP_MIRROR);
+            assertThat(failingOver.vm().upToDateServers()).containsExactly(ALPHA, BETA);
+            var placing = stateAfter(failingOver, ONLY_BETA_UP, new VmInput.FenceProved(ALPHA, I2, PROOF));
             assertThat(placing)
                     .isInstanceOfSatisfying(
-                            Placing.class, to -> assertThat(to.candidate()).isEqualTo(BETA));
-            var starting = hears(placing, ONLY_BETA, new VmInput.Reserved(BETA, I1, E8.next()));
-            assertThat(VmLife.vm(starting).legs()).containsExactly(ALPHA, BETA);
+                            Placing.class, next -> assertThat(next.candidate()).isEqualTo(BETA));
+            var starting = stateAfter(placing, ONLY_BETA_UP, new VmInput.Reserved(BETA, I1, E8.next()));
+            assertThat(VmStateMachine.vm(starting).upToDateServers()).containsExactly(ALPHA, BETA);
         }
 
         /** Held up on its way, of a primary that still runs somewhere. */
         @Test
-        void whoIsFencedIsNeverToldToGoOnAlone() {
-            var failing = hears(MIRRORED, ONLY_BETA, lost(RIGHT));
-            assertIgnored(failing, ONLY_BETA, MISSED);
-            assertIgnored(failing, ONLY_BETA, new VmInput.PartnerLost(SECONDARY, RIGHT, "gone"));
+        void fencedPrimaryNeverGoesSolo() {
+            var failingOver = stateAfter(MIRRORED, ONLY_BETA_UP, serverLost(ALPHA_REPLICA));
+            assertIgnored(failingOver, ONLY_BETA_UP, WRITE_MISSED);
+            assertIgnored(failingOver, ONLY_BETA_UP, new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "gone"));
         }
 
         /** Or a lease would be no proof for it, as for one that may live by another's word. */
         @Test
-        void whatStartsAtTheCopyHasEndedIt() {
-            var at = right(E8.next(), BETA, I1);
+        void treatsMirrorAsTerminatedOnceVmStartsOnItsServer() {
+            var onBeta = runRight(E8.next(), BETA, I1);
             var starting =
-                    new Starting(MIRRORED.vm().unmirrored().giveUp(SECONDARY).at(at.epoch()), at);
-            var started = hears(starting, new VmInput.ReplicaStarted(at, "pid 2", List.of()));
-            assertThat(VmLife.vm(started).ending()).isEmpty();
-            var other = new Starting(starting.vm(), right(E8.next(), ALPHA, I2));
+                    new Starting(MIRRORED.vm().withoutMirror().withTerminatingReplica(BETA_REPLICA).with(onBeta.epoch()), onBeta);
+            var started = stateAfter(starting, new VmInput.ReplicaStarted(onBeta, "pid 2", List.of()));
+            assertThat(VmStateMachine.vm(started).terminatingReplicas()).isEmpty();
+            var startingOnAlpha = new Starting(starting.vm(), runRight(E8.next(), ALPHA, I2));
             assertThat(
-                            VmLife.vm(
-                                            hears(
-                                                    other,
+                            VmStateMachine.vm(
+                                            stateAfter(
+                                                    startingOnAlpha,
                                                     new VmInput.ReplicaStarted(
-                                                            other.right(), "pid 2", List.of())))
-                                    .ending())
-                    .containsExactly(SECONDARY);
+                                                            startingOnAlpha.runRight(), "pid 2", List.of())))
+                                    .terminatingReplicas())
+                    .containsExactly(BETA_REPLICA);
         }
 
         @Test
-        void aPanickedGuestIsStartedAnewWithEitherCopy() {
-            var stopping = (Stopping) hears(MIRRORED, new VmInput.GuestPanicked(RIGHT));
-            assertThat(stopping.vm().mirror()).contains(SECONDARY);
-            var starting = hears(stopping, new VmInput.ReplicaGone(RIGHT, Cause.STOPPED, ""));
-            assertThat(Rights.right(starting)).contains(right(E8.next(), ALPHA, I2));
-            assertThat(VmLife.vm(starting).legs()).containsExactly(ALPHA, BETA);
+        void panickedGuestRestartsWithBothCopiesUpToDate() {
+            var stopping = (Stopping) stateAfter(MIRRORED, new VmInput.GuestPanicked(ALPHA_REPLICA));
+            assertThat(stopping.vm().mirror()).contains(BETA_REPLICA);
+            var starting = stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
+            assertThat(RunRights.current(starting)).contains(runRight(E8.next(), ALPHA, I2));
+            assertThat(VmStateMachine.vm(starting).upToDateServers()).containsExactly(ALPHA, BETA);
         }
 
         /** What keeps failing here may do better there. */
         @Test
-        void oneThatFailsAgainAndAgainIsTriedAtTheCopyThoughAThirdServerHasMoreRoom() {
-            var three = context(view(ALPHA, I2, 8192), view(BETA, I1, 2048), view(GAMMA, I1, 8192));
-            var vm = copied().failed(4).newestOn(ALPHA, BETA);
-            var pausing = new VmState.BackingOff(vm, RIGHT, Duration.ofSeconds(4));
-            assertThat(hears(pausing, three, new VmInput.BackOffOver(E7)))
+        void repeatedlyFailingVmRestartsOnMirrorServer() {
+            var threeServers = context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 2048), upServer(GAMMA, I1, 8192));
+            var vm = mirroredVm().withFailures(4).withUpToDateDisksOn(ALPHA, BETA);
+            var backingOff = new VmState.BackingOff(vm, ALPHA_REPLICA, Duration.ofSeconds(4));
+            assertThat(stateAfter(backingOff, threeServers, new VmInput.BackOffElapsed(E7)))
                     .isInstanceOfSatisfying(
-                            Placing.class, to -> assertThat(to.candidate()).isEqualTo(BETA));
+                            Placing.class, next -> assertThat(next.candidate()).isEqualTo(BETA));
         }
     }
 
     @Nested
-    class Stops {
+    class Shutdown {
         @Test
-        void theCopyGetsWhatTheGuestWritesUntilItHasEnded() {
-            var decision = accepted(MIRRORED, BOTH, new VmInput.Stop(false));
-            assertThat(decision.actions()).containsExactly(new VmAction.StopReplica(RIGHT, false));
-            var stopping = (Stopping) after(MIRRORED, decision.events());
-            assertThat(Rights.secondary(stopping)).contains(SECONDARY);
-            assertThat(VmPending.pending(stopping)).doesNotContain(STOP_COPY);
-            assertIgnored(stopping, BOTH, new VmInput.ReplicaSeen(SECONDARY));
+        void keepsMirrorUntilGuestHasStopped() {
+            var decision = assertAccepted(MIRRORED, BOTH_UP, new VmInput.Stop(false));
+            assertThat(decision.actions()).containsExactly(new VmAction.StopReplica(ALPHA_REPLICA, false));
+            var stopping = (Stopping) applyEvents(MIRRORED, decision.events());
+            assertThat(RunRights.secondary(stopping)).contains(BETA_REPLICA);
+            assertThat(VmPendingActions.pendingActions(stopping)).doesNotContain(STOP_MIRROR);
+            assertIgnored(stopping, BOTH_UP, new VmInput.ReplicaSeen(BETA_REPLICA));
 
-            var ended = accepted(stopping, BOTH, new VmInput.ReplicaGone(RIGHT, Cause.STOPPED, ""));
-            assertThat(ended.actions()).contains(STOP_COPY);
-            var stopped = (Stopped) after(stopping, ended.events());
-            assertThat(stopped.vm().legs()).containsExactly(ALPHA, BETA);
-            assertThat(VmPending.pending(stopped)).contains(STOP_COPY);
-            var clear = hears(stopped, new VmInput.ReplicaGone(SECONDARY, Cause.STOPPED, ""));
-            assertThat(VmPending.pending(clear)).isEmpty();
-            assertThat(hears(clear, ONLY_BETA, new VmInput.Start()))
+            var exitDecision = assertAccepted(stopping, BOTH_UP, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
+            assertThat(exitDecision.actions()).contains(STOP_MIRROR);
+            var stopped = (Stopped) applyEvents(stopping, exitDecision.events());
+            assertThat(stopped.vm().upToDateServers()).containsExactly(ALPHA, BETA);
+            assertThat(VmPendingActions.pendingActions(stopped)).contains(STOP_MIRROR);
+            var cleanedUp = stateAfter(stopped, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
+            assertThat(VmPendingActions.pendingActions(cleanedUp)).isEmpty();
+            assertThat(stateAfter(cleanedUp, ONLY_BETA_UP, new VmInput.Start()))
                     .isInstanceOfSatisfying(
-                            Placing.class, to -> assertThat(to.candidate()).isEqualTo(BETA));
+                            Placing.class, next -> assertThat(next.candidate()).isEqualTo(BETA));
         }
 
         @Test
-        void aDeletedVmWaitsForTheCopysEnd() {
-            var stopping = hears(MIRRORED, new VmInput.Delete(true));
-            var stopped = hears(stopping, new VmInput.ReplicaGone(RIGHT, Cause.STOPPED, ""));
+        void deletionWaitsForMirrorToTerminate() {
+            var stopping = stateAfter(MIRRORED, new VmInput.Delete(true));
+            var stopped = stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
             assertThat(stopped).isInstanceOf(Stopped.class);
-            assertThat(hears(stopped, new VmInput.ReplicaGone(SECONDARY, Cause.STOPPED, "")))
-                    .isEqualTo(new VmState.Absent(E8, DiskChange.remains(MIRRORED.vm())));
+            assertThat(stateAfter(stopped, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, "")))
+                    .isEqualTo(new VmState.Absent(E8, DiskChange.orphanedDisksAfterDeletion(MIRRORED.vm())));
         }
 
         @Test
-        void oneThatIsBeingMadeIsGivenUp() {
-            assertThat(accepted(RAISING, BOTH, new VmInput.Stop(true)).actions())
-                    .containsExactly(STOP_COPY, new VmAction.StopReplica(RIGHT, true));
-            var solo = hears(RAISING, new VmInput.Stop(false));
-            assertThat(hears(solo, new VmInput.SoloDone(RIGHT, SECONDARY, List.of())))
+        void stopRequestAbortsInitialSync() {
+            assertThat(assertAccepted(SYNCING, BOTH_UP, new VmInput.Stop(true)).actions())
+                    .containsExactly(STOP_MIRROR, new VmAction.StopReplica(ALPHA_REPLICA, true));
+            var solo = stateAfter(SYNCING, new VmInput.Stop(false));
+            assertThat(stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isInstanceOf(Stopping.class);
         }
 
         @Test
-        void aServerThatIsLostMeanwhileLeavesBoth() {
-            var stopping = hears(MIRRORED, new VmInput.Stop(false));
-            var failing = (FailingOver) hears(stopping, ONLY_BETA, lost(RIGHT));
-            assertThat(failing.vm().legs()).containsExactly(ALPHA, BETA);
-            assertThat(VmPending.pending(failing)).contains(STOP_COPY);
-            var ended = hears(failing, new VmInput.ReplicaGone(SECONDARY, Cause.STOPPED, ""));
-            assertThat(VmLife.vm(ended).mirror()).isEmpty();
-            assertThat(VmLife.vm(ended).legs()).containsExactly(ALPHA, BETA);
+        void serverLossDuringStopLeavesBothCopiesUpToDate() {
+            var stopping = stateAfter(MIRRORED, new VmInput.Stop(false));
+            var failingOver = (FailingOver) stateAfter(stopping, ONLY_BETA_UP, serverLost(ALPHA_REPLICA));
+            assertThat(failingOver.vm().upToDateServers()).containsExactly(ALPHA, BETA);
+            assertThat(VmPendingActions.pendingActions(failingOver)).contains(STOP_MIRROR);
+            var withoutMirror = stateAfter(failingOver, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
+            assertThat(VmStateMachine.vm(withoutMirror).mirror()).isEmpty();
+            assertThat(VmStateMachine.vm(withoutMirror).upToDateServers()).containsExactly(ALPHA, BETA);
         }
     }
 
     @Nested
-    class RaisedToSystem {
-        private static final Context UNLIKE =
-                context(view(ALPHA, I2, 8192), view(BETA, I1, 4096, Samples.OTHER_QEMU));
+    class UpgradeToLockstep {
+        private static final VmDecisionContext DIFFERENT_QEMUS =
+                context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 4096, Samples.OTHER_QEMU));
 
         /** It is better than nothing. */
         @Test
-        void itKeepsItsMirrorUntilAServerCanTakeASecondCopyOfAllOfIt() {
-            var kept = (Running) hears(MIRRORED, UNLIKE, new VmInput.Protect(Level.SYSTEM));
-            assertThat(kept.vm().mirror()).contains(SECONDARY);
-            assertThat(kept.vm().pursuit().refusals()).hasSize(1);
-            assertThat(VmPending.pending(kept)).contains(new VmAction.Reserve(BETA, E8, 0));
-            assertIgnored(kept, UNLIKE, TICK);
-            assertThat(Explanation.of(kept, UNLIKE.view()))
+        void keepsMirrorUntilServerCanHostSecondary() {
+            var upgraded = (Running) stateAfter(MIRRORED, DIFFERENT_QEMUS, new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
+            assertThat(upgraded.vm().mirror()).contains(BETA_REPLICA);
+            assertThat(upgraded.vm().secondarySearch().refusals()).hasSize(1);
+            assertThat(VmPendingActions.pendingActions(upgraded)).contains(new VmAction.Reserve(BETA, E8, 0));
+            assertIgnored(upgraded, DIFFERENT_QEMUS, TICK);
+            assertThat(VmExplanation.of(upgraded, DIFFERENT_QEMUS.view()))
                     .contains("must match")
                     .contains("mirrored to server beta");
-            assertThat(hears(kept, BOTH, TICK)).isInstanceOf(VmState.GoingSolo.class);
+            assertThat(stateAfter(upgraded, BOTH_UP, TICK)).isInstanceOf(VmState.GoingSolo.class);
         }
 
         @Test
-        void andStaysWithItWhenTheLevelIsTakenBack() {
-            var kept = hears(MIRRORED, UNLIKE, new VmInput.Protect(Level.SYSTEM));
-            var back = (Running) hears(kept, UNLIKE, new VmInput.Protect(Level.RESTART));
-            assertThat(back.vm().mirror()).contains(SECONDARY);
-            assertThat(back.vm().pursuit().refusals()).isEmpty();
+        void keepsMirrorWhenLevelIsLoweredAgain() {
+            var upgraded = stateAfter(MIRRORED, DIFFERENT_QEMUS, new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
+            var downgraded = (Running) stateAfter(upgraded, DIFFERENT_QEMUS, new VmInput.SetProtectionLevel(ProtectionLevel.RESTART));
+            assertThat(downgraded.vm().mirror()).contains(BETA_REPLICA);
+            assertThat(downgraded.vm().secondarySearch().refusals()).isEmpty();
         }
     }
 
     @Nested
     class Maintenance {
-        private static final Copying MIGRATING =
-                new Copying(copied().at(E8), RIGHT, SECONDARY, CopyStage.MIGRATION, 40);
+        private static final Syncing MIGRATING =
+                new Syncing(mirroredVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 40);
 
         /** Nobody knows what they run VMs with. */
-        private static Context without(Context now) {
+        private static VmDecisionContext withoutQemuInfo(VmDecisionContext context) {
             return context(
-                    now.view().servers().stream()
-                            .map(there ->
+                    context.view().servers().stream()
+                            .map(server ->
                                     new ServerView(
-                                            there.name(),
-                                            there.incarnation(),
-                                            there.live(),
-                                            there.reachable(),
+                                            server.name(),
+                                            server.incarnation(),
+                                            server.live(),
+                                            server.reachable(),
                                             false,
-                                            there.quarantined(),
-                                            there.frozen(),
-                                            there.freeMiB(),
-                                            there.memoryMiB(),
-                                            there.maintenance(),
+                                            server.quarantined(),
+                                            server.fencingSuspended(),
+                                            server.freeMiB(),
+                                            server.memoryMiB(),
+                                            server.maintenance(),
                                             Optional.empty()))
                             .toArray(ServerView[]::new));
         }
 
         @Test
-        void itIsMigratedAndCopiedAgain() {
-            var solo = hears(MIRRORED, EMPTYING_ALPHA, TICK);
-            var alone = hears(solo, EMPTYING_ALPHA, alone(RIGHT, SECONDARY));
-            var clear = hears(alone, EMPTYING_ALPHA, ended(SECONDARY));
-            var asks = accepted(clear, EMPTYING_ALPHA, TICK);
-            var next = E8.next();
-            assertThat(asks.actions()).containsExactly(new VmAction.Reserve(BETA, next, MEMORY));
+        void dropsMirrorAndMigratesLive() {
+            var solo = stateAfter(MIRRORED, EVACUATING_ALPHA, TICK);
+            var unmirrored = stateAfter(solo, EVACUATING_ALPHA, soloDone(ALPHA_REPLICA, BETA_REPLICA));
+            var cleanedUp = stateAfter(unmirrored, EVACUATING_ALPHA, replicaStopped(BETA_REPLICA));
+            var reserveDecision = assertAccepted(cleanedUp, EVACUATING_ALPHA, TICK);
+            var nextEpoch = E8.next();
+            assertThat(reserveDecision.actions()).containsExactly(new VmAction.Reserve(BETA, nextEpoch, MEMORY_MIB));
 
             // What it has reserved is not free any more.
-            var reserved = context(maintained(ALPHA, I2, false), view(BETA, I1, 0));
-            var asked = after(clear, asks.events());
-            assertThat(VmPending.pending(asked)).contains(new VmAction.Reserve(BETA, next, MEMORY));
-            assertThat(departures((Present) asked, reserved, false)).allMatch(Departure::moves);
-            var granted = accepted(asked, reserved, new VmInput.Reserved(BETA, I1, next));
-            var second = new RunRight(RIGHT.vm(), next, BETA, I1);
-            var raising = (Copying) after(asked, granted.events());
-            assertThat(raising.purpose()).isEqualTo(PairPurpose.MIGRATION);
-            var prepared =
+            var afterReservation = context(serverInMaintenance(ALPHA, I2, false), upServer(BETA, I1, 0));
+            var reserving = applyEvents(cleanedUp, reserveDecision.events());
+            assertThat(VmPendingActions.pendingActions(reserving)).contains(new VmAction.Reserve(BETA, nextEpoch, MEMORY_MIB));
+            assertThat(evacuationStatuses((Present) reserving, afterReservation, false)).allMatch(VmEvacuationStatus::inProgress);
+            var granted = assertAccepted(reserving, afterReservation, new VmInput.Reserved(BETA, I1, nextEpoch));
+            var target = new RunRight(ALPHA_REPLICA.vm(), nextEpoch, BETA, I1);
+            var syncing = (Syncing) applyEvents(reserving, granted.events());
+            assertThat(syncing.purpose()).isEqualTo(PairPurpose.MIGRATION);
+            var prepare =
                     new VmAction.PrepareSecondary(
-                            second,
-                            RIGHT,
+                            target,
+                            ALPHA_REPLICA,
                             PairPurpose.MIGRATION,
-                            raising.vm().spec(),
-                            raising.vm().past());
-            var kept = new VmAction.Reserve(BETA, next, MEMORY);
-            assertThat(granted.actions()).containsExactly(prepared);
-            assertThat(VmPending.pending(raising)).contains(kept, prepared);
+                            syncing.vm().spec(),
+                            syncing.vm().diskHistory());
+            var reserve = new VmAction.Reserve(BETA, nextEpoch, MEMORY_MIB);
+            assertThat(granted.actions()).containsExactly(prepare);
+            assertThat(VmPendingActions.pendingActions(syncing)).contains(reserve, prepare);
 
-            var seen = new VmInput.LockstepSeen(RIGHT, second);
-            assertThat(accepted(raising, EMPTYING_ALPHA, seen).actions())
+            var confirmed = new VmInput.SyncConfirmed(ALPHA_REPLICA, target);
+            assertThat(assertAccepted(syncing, EVACUATING_ALPHA, confirmed).actions())
                     .containsExactly(
-                            new VmAction.GoSolo(second, RIGHT),
-                            new VmAction.StopReplica(RIGHT, true));
-            var moving = (GoingSolo) hears(raising, EMPTYING_ALPHA, seen);
-            assertThat(moving.vm().legs()).as("the newest bytes").containsExactly(BETA);
-            var moved = (Present) hears(moving, EMPTYING_ALPHA, alone(second, RIGHT));
-            assertThat(moved)
+                            new VmAction.GoSolo(target, ALPHA_REPLICA),
+                            new VmAction.StopReplica(ALPHA_REPLICA, true));
+            var resuming = (GoingSolo) stateAfter(syncing, EVACUATING_ALPHA, confirmed);
+            assertThat(resuming.vm().upToDateServers()).as("the newest bytes").containsExactly(BETA);
+            var migrated = (Present) stateAfter(resuming, EVACUATING_ALPHA, soloDone(target, ALPHA_REPLICA));
+            assertThat(migrated)
                     .isInstanceOfSatisfying(
-                            Running.class, s -> assertThat(s.right()).isEqualTo(second));
-            assertThat(moved.vm().spec().level()).isEqualTo(Level.RESTART);
-            var left = (Present) hears(moved, EMPTYING_ALPHA, ended(RIGHT));
-            assertThat(departures(left, EMPTYING_ALPHA, false))
-                    .extracting(Departure::why)
+                            Running.class, s -> assertThat(s.runRight()).isEqualTo(target));
+            assertThat(migrated.vm().spec().level()).isEqualTo(ProtectionLevel.RESTART);
+            var sourceTerminated = (Present) stateAfter(migrated, EVACUATING_ALPHA, replicaStopped(ALPHA_REPLICA));
+            assertThat(evacuationStatuses(sourceTerminated, EVACUATING_ALPHA, false))
+                    .extracting(VmEvacuationStatus::reason)
                     .containsExactly("releasing its reserved memory");
         }
 
-        private static VmInput alone(RunRight winner, RunRight loser) {
+        private static VmInput soloDone(RunRight winner, RunRight loser) {
             return new VmInput.SoloDone(winner, loser, List.of());
         }
 
-        private static VmInput ended(RunRight loser) {
-            return new VmInput.ReplicaGone(loser, Cause.STOPPED, "");
+        private static VmInput replicaStopped(RunRight replica) {
+            return new VmInput.ReplicaGone(replica, Cause.STOPPED, "");
         }
 
         @Test
-        void itStaysWhenTheServerIsActivatedMeanwhile() {
-            assertThat(hears(MIGRATING, BOTH, TICK))
+        void cancelsMigrationWhenServerIsReactivated() {
+            assertThat(stateAfter(MIGRATING, BOTH_UP, TICK))
                     .isInstanceOfSatisfying(
-                            GoingSolo.class, s -> assertThat(s.winner()).isEqualTo(RIGHT));
+                            GoingSolo.class, s -> assertThat(s.winner()).isEqualTo(ALPHA_REPLICA));
         }
 
         @Test
-        void atLevelSystemItNeedsASecondCopyInstead() {
-            var system = new VmInput.Protect(Level.SYSTEM);
-            var solo = hears(MIGRATING, EMPTYING_ALPHA, system);
+        void cancelsMigrationWhenUpgradedToLockstep() {
+            var upgrade = new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM);
+            var solo = stateAfter(MIGRATING, EVACUATING_ALPHA, upgrade);
             assertThat(solo)
                     .isInstanceOfSatisfying(
-                            GoingSolo.class, s -> assertThat(s.winner()).isEqualTo(RIGHT));
+                            GoingSolo.class, s -> assertThat(s.winner()).isEqualTo(ALPHA_REPLICA));
         }
 
         /** One pause, and the next try: no mirror in between. */
         @Test
-        void aFailedTryIsFollowedByAnother() {
-            var refused = List.of(new Refusal(BETA, "it broke", true));
-            var alone = new Running(copied().at(E8).pursuing(1, refused), RIGHT);
-            assertThat(departures(alone, EMPTYING_ALPHA, false)).allMatch(Departure::moves);
-            assertThat(accepted(alone, EMPTYING_ALPHA, new VmInput.BackOffOver(E8)).actions())
-                    .containsExactly(new VmAction.Reserve(BETA, E8.next(), MEMORY));
+        void retriesFailedMigration() {
+            var refusals = List.of(new PlacementRefusal(BETA, "it broke", true));
+            var unmirrored = new Running(mirroredVm().with(E8).withSecondarySearch(1, refusals), ALPHA_REPLICA);
+            assertThat(evacuationStatuses(unmirrored, EVACUATING_ALPHA, false)).allMatch(VmEvacuationStatus::inProgress);
+            assertThat(assertAccepted(unmirrored, EVACUATING_ALPHA, new VmInput.BackOffElapsed(E8)).actions())
+                    .containsExactly(new VmAction.Reserve(BETA, E8.next(), MEMORY_MIB));
         }
 
         @Test
-        void whatIsBeingMadeGivesWayToWhatIsWantedNow() {
-            assertIgnored(MIGRATING, EMPTYING_ALPHA, TICK);
-            assertIgnored(RAISING, BOTH, TICK);
-            assertThat(hears(RAISING, EMPTYING_ALPHA, TICK)).isInstanceOf(GoingSolo.class);
+        void abortsMirrorSyncInFavorOfMigration() {
+            assertIgnored(MIGRATING, EVACUATING_ALPHA, TICK);
+            assertIgnored(SYNCING, BOTH_UP, TICK);
+            assertThat(stateAfter(SYNCING, EVACUATING_ALPHA, TICK)).isInstanceOf(GoingSolo.class);
         }
 
         /** A mirror in between says nothing of what failed. */
         @Test
-        void itsFailuresAreNotForgottenForAMirror() {
-            var often = copied().at(E8).pursuing(5, List.of());
-            var raising = new Copying(often, RIGHT, SECONDARY, CopyStage.MIRROR, 100);
-            var seen = new VmInput.LockstepSeen(RIGHT, SECONDARY);
-            var mirrored = (Running) hears(raising, EMPTYING_ALPHA, seen);
-            assertThat(mirrored.vm().pursuit().failures()).isEqualTo(5);
-            assertThat(accepted(mirrored, EMPTYING_ALPHA, new VmInput.Settled(E8)))
+        void newMirrorDoesNotResetMigrationFailures() {
+            var failedRepeatedly = mirroredVm().with(E8).withSecondarySearch(5, List.of());
+            var syncing = new Syncing(failedRepeatedly, ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 100);
+            var confirmed = new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA);
+            var mirrored = (Running) stateAfter(syncing, EVACUATING_ALPHA, confirmed);
+            assertThat(mirrored.vm().secondarySearch().failures()).isEqualTo(5);
+            assertThat(assertAccepted(mirrored, EVACUATING_ALPHA, new VmInput.Stabilized(E8)))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(),
-                                    List.of(new VmAction.SettleAfter(VmRecovery.SETTLED, E8))));
-            assertThat(hears(mirrored, RESTARTING_ALPHA, TICK)).isInstanceOf(Stopping.class);
+                                    List.of(new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, E8))));
+            assertThat(stateAfter(mirrored, EVACUATING_ALPHA_WITH_RESTART, TICK)).isInstanceOf(Stopping.class);
         }
 
         @Test
-        void afterFiveFailuresItIsMigratedNoMore() {
-            var failed = new Running(copied().pursuing(5, List.of()), RIGHT);
-            assertThat(Emptying.passes(failed.vm(), RIGHT, EMPTYING_ALPHA.view())).isFalse();
-            var again = copied().pursuing(4, List.of());
-            assertThat(Emptying.passes(again, RIGHT, EMPTYING_ALPHA.view())).isTrue();
-            assertThat(hears(failed, RESTARTING_ALPHA, TICK)).isNotInstanceOf(Pairing.class);
+        void stopsMigratingAfterFiveFailures() {
+            var failed = new Running(mirroredVm().withSecondarySearch(5, List.of()), ALPHA_REPLICA);
+            assertThat(EvacuationPolicy.isReadyToMigrate(failed.vm(), ALPHA_REPLICA, EVACUATING_ALPHA.view())).isFalse();
+            var belowLimit = mirroredVm().withSecondarySearch(4, List.of());
+            assertThat(EvacuationPolicy.isReadyToMigrate(belowLimit, ALPHA_REPLICA, EVACUATING_ALPHA.view())).isTrue();
+            assertThat(stateAfter(failed, EVACUATING_ALPHA_WITH_RESTART, TICK)).isNotInstanceOf(Pairing.class);
         }
 
         /** Not here again, although the copy there is still being ended. */
         @Test
-        void whereNoneCanTakeItRunningItIsRestartedOnTheServerThatHasTheCopy() {
-            var now =
+        void restartsOnMirrorServerWhenMigrationIsImpossible() {
+            var context =
                     context(
-                            Samples.maintained(ALPHA, I2, true),
-                            view(BETA, I1, 4096, Samples.OTHER_QEMU));
+                            Samples.serverInMaintenance(ALPHA, I2, true),
+                            upServer(BETA, I1, 4096, Samples.OTHER_QEMU));
             // A server that came just now has not told yet whether it can take it running.
-            assertIgnored(MIRRORED, without(RESTARTING_ALPHA), TICK);
-            var stopping = (Stopping) hears(MIRRORED, now, TICK);
+            assertIgnored(MIRRORED, withoutQemuInfo(EVACUATING_ALPHA_WITH_RESTART), TICK);
+            var stopping = (Stopping) stateAfter(MIRRORED, context, TICK);
             assertThat(stopping.kill()).isFalse();
-            assertThat(hears(stopping, now, new VmInput.ReplicaGone(RIGHT, Cause.POWERED_OFF, "")))
+            assertThat(stateAfter(stopping, context, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.POWERED_OFF, "")))
                     .isInstanceOfSatisfying(
-                            Placing.class, to -> assertThat(to.candidate()).isEqualTo(BETA));
+                            Placing.class, next -> assertThat(next.candidate()).isEqualTo(BETA));
         }
 
         @Test
-        void itIsToldWhatItWaitsFor() {
-            for (var state : List.<Present>of(PAIRING, RAISING, MIRRORED, MIGRATING)) {
-                assertThat(departures(state, EMPTYING_ALPHA, false))
+        void evacuationStatusDescribesCurrentStep() {
+            for (var state : List.<Present>of(PAIRING, SYNCING, MIRRORED, MIGRATING)) {
+                assertThat(evacuationStatuses(state, EVACUATING_ALPHA, false))
                         .singleElement()
-                        .matches(Departure::moves)
-                        .matches(moves -> moves.why().contains("migrat"));
+                        .matches(VmEvacuationStatus::inProgress)
+                        .matches(status -> status.reason().contains("migrat"));
             }
-            var restarting = without(RESTARTING_ALPHA);
-            for (var state : List.of(PAIRING, RAISING)) {
-                assertThat(departures(state, restarting, true))
+            var restartAllowed = withoutQemuInfo(EVACUATING_ALPHA_WITH_RESTART);
+            for (var state : List.of(PAIRING, SYNCING)) {
+                assertThat(evacuationStatuses(state, restartAllowed, true))
                         .containsExactly(
-                                new Departure(
-                                        RIGHT.vm(),
+                                new VmEvacuationStatus(
+                                        ALPHA_REPLICA.vm(),
                                         true,
                                         "will restart on server beta once its disks are synced"));
             }
-            assertThat(departures(MIRRORED, restarting, true))
+            assertThat(evacuationStatuses(MIRRORED, restartAllowed, true))
                     .containsExactly(
-                            new Departure(RIGHT.vm(), true, "restarting on another server"));
-            assertThat(departures(ALONE, restarting, true))
+                            new VmEvacuationStatus(ALPHA_REPLICA.vm(), true, "restarting on another server"));
+            assertThat(evacuationStatuses(UNMIRRORED, restartAllowed, true))
                     .containsExactly(
-                            new Departure(
-                                    RIGHT.vm(),
+                            new VmEvacuationStatus(
+                                    ALPHA_REPLICA.vm(),
                                     true,
                                     "only this server has its disks. Looking for a second server."));
-            for (var state : List.<Present>of(PAIRING, RAISING, MIRRORED)) {
-                assertThat(departures(state, without(EMPTYING_ALPHA), false))
+            for (var state : List.<Present>of(PAIRING, SYNCING, MIRRORED)) {
+                assertThat(evacuationStatuses(state, withoutQemuInfo(EVACUATING_ALPHA), false))
                         .singleElement()
-                        .matches(stays -> !stays.moves())
-                        .matches(stays -> stays.why().contains("maintenance alpha --restart-vms"));
+                        .matches(status -> !status.inProgress())
+                        .matches(status -> status.reason().contains("maintenance alpha --restart-vms"));
             }
         }
 
         @Test
-        void aCopyThatIsMadeWhereItMayNotStayIsGivenUp() {
-            assertThat(hears(RAISING, EMPTYING_BETA, TICK)).isInstanceOf(GoingSolo.class);
+        void abortsSyncToEvacuatedServer() {
+            assertThat(stateAfter(SYNCING, EVACUATING_BETA, TICK)).isInstanceOf(GoingSolo.class);
         }
 
         @Test
-        void itIsToldWhoHasNoCopyForIt() {
-            var alone = (Running) hears(ALONE, EMPTYING_BETA, TICK);
-            assertThat(Departure.unprotected(BETA, List.of(alone))).containsExactly(RIGHT.vm());
-            assertThat(Departure.unprotected(BETA, List.of(MIRRORED))).isEmpty();
+        void listsVmsWithoutMirrorAsUnprotected() {
+            var unmirrored = (Running) stateAfter(UNMIRRORED, EVACUATING_BETA, TICK);
+            assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of(unmirrored))).containsExactly(ALPHA_REPLICA.vm());
+            assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of(MIRRORED))).isEmpty();
         }
     }
 
     @Nested
-    class InWords {
+    class Explanation {
         @Test
-        void whereItStands() {
-            assertThat(Explanation.of(PAIRING, BOTH.view()))
+        void describesEachState() {
+            assertThat(VmExplanation.of(PAIRING, BOTH_UP.view()))
                     .contains("alpha without a mirror", "on server beta");
-            assertThat(Explanation.of(RAISING, BOTH.view()))
+            assertThat(VmExplanation.of(SYNCING, BOTH_UP.view()))
                     .contains("on server alpha", "beta is syncing disks: 0%");
-            assertThat(Explanation.protection(RAISING, BOTH.view())).isEqualTo(Protection.SYNCING);
-            assertThat(Explanation.of(MIRRORED, BOTH.view()))
+            assertThat(VmExplanation.protection(SYNCING, BOTH_UP.view())).isEqualTo(Protection.SYNCING);
+            assertThat(VmExplanation.of(MIRRORED, BOTH_UP.view()))
                     .isEqualTo(
                             "Running on server alpha, with disks mirrored to server beta. If its server fails, the VM restarts from the mirror.");
-            assertThat(Explanation.protection(MIRRORED, BOTH.view()))
+            assertThat(VmExplanation.protection(MIRRORED, BOTH_UP.view()))
                     .isEqualTo(Protection.PROTECTED);
         }
 
         @Test
-        void theServerWithTheMostRoomIsNotTheOneThatCounts() {
-            var three = context(view(ALPHA, I2, 8192), view(BETA, I1, 2048), view(GAMMA, I3, 8192));
-            assertThat(Explanation.protection(MIRRORED, three.view()))
+        void protectionDependsOnCapacityOfMirrorServer() {
+            var threeServers = context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 2048), upServer(GAMMA, I3, 8192));
+            assertThat(VmExplanation.protection(MIRRORED, threeServers.view()))
                     .isEqualTo(Protection.PROTECTED);
-            var full = context(view(ALPHA, I2, 8192), view(BETA, I1, 512), view(GAMMA, I3, 8192));
-            assertThat(Explanation.protection(MIRRORED, full.view()))
+            var noCapacity = context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 512), upServer(GAMMA, I3, 8192));
+            assertThat(VmExplanation.protection(MIRRORED, noCapacity.view()))
                     .isEqualTo(Protection.DEGRADED);
-            assertThat(Explanation.of(MIRRORED, full.view()))
+            assertThat(VmExplanation.of(MIRRORED, noCapacity.view()))
                     .contains("could not restart from the mirror");
         }
 
         @Test
-        void thatNothingMayStartThereWhileDisarmed() {
-            assertThat(Explanation.of(MIRRORED, DISARMED.view()))
+        void reportsUnprotectedWhileDisarmed() {
+            assertThat(VmExplanation.of(MIRRORED, FAILOVER_DISARMED.view()))
                     .contains("Not protected", "disarmed");
-            assertThat(Explanation.protection(MIRRORED, DISARMED.view()))
+            assertThat(VmExplanation.protection(MIRRORED, FAILOVER_DISARMED.view()))
                     .isEqualTo(Protection.DEGRADED);
         }
 
         @Test
-        void whoIsThereAlone() {
-            var single = context(view(ALPHA, I2, 8192));
-            assertThat(Explanation.of(ALONE, single.view()))
+        void reportsThatNoOtherServerExists() {
+            var singleServer = context(upServer(ALPHA, I2, 8192));
+            assertThat(VmExplanation.of(UNMIRRORED, singleServer.view()))
                     .contains("Only this server has")
                     .contains("no other server to replicate to");
         }
     }
 
     @Nested
-    class Pending {
+    class PendingActions {
         @Test
-        void theCopyIsAskedAfterAndItsPlaceKept() {
-            assertThat(VmPending.pending(MIRRORED))
+        void checksMirrorAndRenewsItsReservation() {
+            assertThat(VmPendingActions.pendingActions(MIRRORED))
                     .containsExactly(
-                            new VmAction.Confirm(RIGHT, Level.RESTART),
-                            new VmAction.AskStanding(ALPHA, I2),
-                            new VmAction.Reserve(ALPHA, E7, MEMORY),
-                            new VmAction.Confirm(SECONDARY, Level.RESTART),
-                            new VmAction.AskStanding(BETA, I1),
+                            new VmAction.CheckRunning(ALPHA_REPLICA, ProtectionLevel.RESTART),
+                            new VmAction.CheckIncarnation(ALPHA, I2),
+                            new VmAction.Reserve(ALPHA, E7, MEMORY_MIB),
+                            new VmAction.CheckRunning(BETA_REPLICA, ProtectionLevel.RESTART),
+                            new VmAction.CheckIncarnation(BETA, I1),
                             new VmAction.Reserve(BETA, E8, 0));
         }
 
         @Test
-        void whatTurnsUpOfItIsExpected() {
-            assertIgnored(MIRRORED, BOTH, new VmInput.ReplicaSeen(SECONDARY));
+        void killsReportedReplicaUnlessItIsTheMirror() {
+            assertIgnored(MIRRORED, BOTH_UP, new VmInput.ReplicaSeen(BETA_REPLICA));
             assertThat(
-                            accepted(ALONE, BOTH, new VmInput.ReplicaSeen(right(E7, BETA, I1)))
+                            assertAccepted(UNMIRRORED, BOTH_UP, new VmInput.ReplicaSeen(runRight(E7, BETA, I1)))
                                     .actions())
-                    .containsExactly(new VmAction.StopReplica(right(E7, BETA, I1), true));
+                    .containsExactly(new VmAction.StopReplica(runRight(E7, BETA, I1), true));
         }
     }
 }

@@ -3,34 +3,34 @@ package dev.belay.decision.vm.life;
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.AT;
 import static dev.belay.decision.Samples.BETA;
-import static dev.belay.decision.Samples.BOTH;
+import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.E6;
 import static dev.belay.decision.Samples.E7;
 import static dev.belay.decision.Samples.E8;
 import static dev.belay.decision.Samples.I1;
 import static dev.belay.decision.Samples.I2;
-import static dev.belay.decision.Samples.MEMORY;
-import static dev.belay.decision.Samples.ONLY_BETA;
+import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.PAIR_SPEC;
-import static dev.belay.decision.Samples.RIGHT;
-import static dev.belay.decision.Samples.SECONDARY;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.accepted;
-import static dev.belay.decision.Samples.after;
-import static dev.belay.decision.Samples.paired;
-import static dev.belay.decision.Samples.right;
-import static dev.belay.decision.Samples.wanted;
-import static dev.belay.decision.Samples.wantedInFailover;
+import static dev.belay.decision.Samples.applyEvents;
+import static dev.belay.decision.Samples.lockstepVm;
+import static dev.belay.decision.Samples.runRight;
+import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.vmInFailover;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Failover;
-import dev.belay.decision.Past;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Cause;
-import dev.belay.decision.vm.state.Refusal;
+import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
@@ -39,7 +39,7 @@ import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.model.Desired;
+import dev.belay.model.DesiredState;
 import dev.belay.model.RunRight;
 import java.time.Duration;
 import java.util.List;
@@ -50,128 +50,128 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** How often, after which pause and where a VM starts again, and what its report says of it. */
 class VmRecoveryTest {
-    private static final RunRight NEXT = right(E8, ALPHA, I2);
-    private static final VmAction SETTLE = new VmAction.SettleAfter(Duration.ofSeconds(60), E7);
+    private static final RunRight NEXT_RUN_RIGHT = runRight(E8, ALPHA, I2);
+    private static final VmAction SCHEDULE_STABILIZED = new VmAction.ScheduleStabilized(Duration.ofSeconds(60), E7);
 
-    private static Accepted<VmEvent, VmAction> hears(VmState state, Context now, VmInput input) {
-        return (Accepted<VmEvent, VmAction>) VmLife.decide(state, now, input);
+    private static Accepted<VmEvent, VmAction> decide(VmState state, VmDecisionContext context, VmInput input) {
+        return (Accepted<VmEvent, VmAction>) VmStateMachine.decide(state, context, input);
     }
 
-    private static Accepted<VmEvent, VmAction> hears(VmState state, VmInput input) {
-        return hears(state, BOTH, input);
+    private static Accepted<VmEvent, VmAction> decide(VmState state, VmInput input) {
+        return decide(state, BOTH_UP, input);
     }
 
-    private static VmInput gone(Cause cause) {
-        return new VmInput.ReplicaGone(RIGHT, cause, "detail");
+    private static VmInput replicaTerminated(Cause cause) {
+        return new VmInput.ReplicaGone(ALPHA_REPLICA, cause, "detail");
     }
 
-    private static VmState panicked(Vm vm) {
-        var running = new Running(vm, RIGHT);
-        return after(running, hears(running, new VmInput.GuestPanicked(RIGHT)).events());
+    private static VmState afterPanic(Vm vm) {
+        var running = new Running(vm, ALPHA_REPLICA);
+        return applyEvents(running, decide(running, new VmInput.GuestPanicked(ALPHA_REPLICA)).events());
     }
 
-    private static VmInput lost() {
+    private static VmInput serverLost() {
         return new VmInput.ServerLost(ALPHA, I2, List.of());
     }
 
     @Nested
-    class HowManyFailures {
+    class FailureCount {
         @ParameterizedTest
         @CsvSource({"DIED,1", "POWERED_OFF,0", "LEASE,0", "STOPPED,0"})
-        void onlyWhatTheReplicaDidItselfCounts(Cause cause, int failures) {
-            var state = new Running(wanted(), RIGHT);
+        void countsOnlyCrashes(Cause cause, int failures) {
+            var state = new Running(enabledVm(), ALPHA_REPLICA);
 
-            assertThat(VmLife.vm(after(state, hears(state, gone(cause)).events())).failures())
+            assertThat(VmStateMachine.vm(applyEvents(state, decide(state, replicaTerminated(cause)).events())).failures())
                     .isEqualTo(failures);
         }
 
         @Test
-        void theyAreForgottenWhenItHasRunForAWhile() {
-            var failed = new Running(wanted().failed(1), RIGHT);
-            var started = new VmInput.ReplicaStarted(RIGHT, "pid 1", List.of());
+        void resetsAfterStableRun() {
+            var runningAfterFailure = new Running(enabledVm().withFailures(1), ALPHA_REPLICA);
+            var started = new VmInput.ReplicaStarted(ALPHA_REPLICA, "pid 1", List.of());
 
-            assertThat(hears(new Starting(wanted().failed(1), RIGHT), started).actions())
-                    .containsExactly(SETTLE);
-            assertThat(VmPending.pending(failed)).contains(SETTLE);
-            assertThat(hears(failed, new VmInput.Settled(E7)).events())
-                    .containsExactly(new VmEvent.VmSettled(AT, E7));
-            assertThat(VmLife.decide(failed, BOTH, new VmInput.Settled(E6)))
+            assertThat(decide(new Starting(enabledVm().withFailures(1), ALPHA_REPLICA), started).actions())
+                    .containsExactly(SCHEDULE_STABILIZED);
+            assertThat(VmPendingActions.pendingActions(runningAfterFailure)).contains(SCHEDULE_STABILIZED);
+            assertThat(decide(runningAfterFailure, new VmInput.Stabilized(E7)).events())
+                    .containsExactly(new VmEvent.VmStabilized(AT, E7));
+            assertThat(VmStateMachine.decide(runningAfterFailure, BOTH_UP, new VmInput.Stabilized(E6)))
                     .as("of an earlier run")
                     .isInstanceOf(Ignored.class);
         }
 
         @Test
-        void whereNoneIsHeldAgainstItNobodyCountsTheTime() {
-            var running = new Running(wanted(), RIGHT);
-            var started = new VmInput.ReplicaStarted(RIGHT, "pid 1", List.of());
+        void schedulesNoResetWithoutFailures() {
+            var running = new Running(enabledVm(), ALPHA_REPLICA);
+            var started = new VmInput.ReplicaStarted(ALPHA_REPLICA, "pid 1", List.of());
 
-            assertThat(hears(new Starting(wanted(), RIGHT), started).actions()).isEmpty();
-            assertThat(VmPending.pending(running)).doesNotContain(SETTLE);
-            assertThat(VmLife.decide(running, BOTH, new VmInput.Settled(E7)))
+            assertThat(decide(new Starting(enabledVm(), ALPHA_REPLICA), started).actions()).isEmpty();
+            assertThat(VmPendingActions.pendingActions(running)).doesNotContain(SCHEDULE_STABILIZED);
+            assertThat(VmStateMachine.decide(running, BOTH_UP, new VmInput.Stabilized(E7)))
                     .isInstanceOf(Ignored.class);
         }
 
         @ParameterizedTest
         @CsvSource({"1,1", "2,2", "3,4", "4,8", "5,16", "6,30", "40,30"})
-        void eachMakesThePauseLonger(int before, int seconds) {
-            var pause = Duration.ofSeconds(seconds);
-            var decision = hears(new Running(wanted().failed(before), RIGHT), gone(Cause.DIED));
+        void backoffGrowsWithEachFailure(int previousFailures, int seconds) {
+            var backoff = Duration.ofSeconds(seconds);
+            var decision = decide(new Running(enabledVm().withFailures(previousFailures), ALPHA_REPLICA), replicaTerminated(Cause.DIED));
 
-            assertThat(decision.events()).contains(new VmEvent.BackOffBegan(AT, RIGHT, pause));
-            assertThat(decision.actions()).containsExactly(new VmAction.WakeAfter(pause, E7));
+            assertThat(decision.events()).contains(new VmEvent.BackOffBegan(AT, ALPHA_REPLICA, backoff));
+            assertThat(decision.actions()).containsExactly(new VmAction.ScheduleBackOffEnd(backoff, E7));
         }
     }
 
     @Nested
-    class Where {
+    class RestartLocation {
         @Test
-        void aStartThatFailedThreeTimesIsTriedElsewhereAtOnce() {
-            var failed = new VmInput.ReplicaStartFailed(RIGHT, "no QEMU", true, false);
+        void thirdStartFailureStillTriesAnotherServerWithoutBackoff() {
+            var startFailed = new VmInput.ReplicaStartFailed(ALPHA_REPLICA, "no QEMU", true, false);
 
-            assertThat(hears(new Starting(wanted().failed(2), RIGHT), failed).actions())
+            assertThat(decide(new Starting(enabledVm().withFailures(2), ALPHA_REPLICA), startFailed).actions())
                     .containsExactly(
                             new VmAction.Release(ALPHA, E7),
-                            new VmAction.Reserve(BETA, E8, MEMORY));
+                            new VmAction.Reserve(BETA, E8, MEMORY_MIB));
         }
 
         @Test
-        void afterThePauseItStartsHereUpToTheThirdFailure() {
-            var state = new BackingOff(wanted().failed(3), RIGHT, Duration.ofSeconds(2));
+        void restartsInPlaceUpToThirdFailure() {
+            var state = new BackingOff(enabledVm().withFailures(3), ALPHA_REPLICA, Duration.ofSeconds(2));
 
-            assertThat(hears(state, new VmInput.BackOffOver(E7)).actions())
-                    .containsExactly(new VmAction.StartReplica(NEXT, SPEC, Past.NONE));
+            assertThat(decide(state, new VmInput.BackOffElapsed(E7)).actions())
+                    .containsExactly(new VmAction.StartReplica(NEXT_RUN_RIGHT, SPEC, DiskHistory.NONE));
         }
 
         /** Whatever its failures: nobody else has the newest bytes of its disks. */
         @Test
-        void itNeverLeavesItsDisks() {
-            var state = new BackingOff(paired().failed(9), RIGHT, Duration.ofSeconds(30));
+        void restartsInPlaceWhenNoOtherServerHasUpToDateDisks() {
+            var state = new BackingOff(lockstepVm().withFailures(9), ALPHA_REPLICA, Duration.ofSeconds(30));
 
-            assertThat(hears(state, new VmInput.BackOffOver(E7)).actions())
-                    .containsExactly(new VmAction.StartReplica(NEXT, PAIR_SPEC, Past.RAN));
+            assertThat(decide(state, new VmInput.BackOffElapsed(E7)).actions())
+                    .containsExactly(new VmAction.StartReplica(NEXT_RUN_RIGHT, PAIR_SPEC, DiskHistory.HAS_RUN));
         }
 
         @Test
-        void aPauseEndsWhenItsServerIsLostAndNotWhenAnotherOneIs() {
-            var state = new BackingOff(wanted().failed(2), RIGHT, Duration.ofSeconds(1));
+        void backoffEndsEarlyOnlyWhenOwnServerIsLost() {
+            var state = new BackingOff(enabledVm().withFailures(2), ALPHA_REPLICA, Duration.ofSeconds(1));
 
-            assertThat(hears(state, ONLY_BETA, lost()).actions())
-                    .containsExactly(new VmAction.Reserve(BETA, E8, MEMORY));
-            for (var other :
+            assertThat(decide(state, ONLY_BETA_UP, serverLost()).actions())
+                    .containsExactly(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
+            for (var unrelatedLoss :
                     List.of(
                             new VmInput.ServerLost(BETA, I1, List.of()),
                             new VmInput.ServerLost(ALPHA, I1, List.of()))) {
-                assertThat(VmLife.decide(state, BOTH, other)).isInstanceOf(Ignored.class);
+                assertThat(VmStateMachine.decide(state, BOTH_UP, unrelatedLoss)).isInstanceOf(Ignored.class);
             }
         }
 
         @Test
-        void aFailedDiskIsLeftOnceItsReplicaHasEnded() {
-            var running = new Running(wanted(), RIGHT);
-            var failed = hears(running, new VmInput.DiskFailed(RIGHT, "root", "EIO"));
-            assertThat(failed.actions()).containsExactly(new VmAction.StopReplica(RIGHT, true));
+        void restartsElsewhereAfterDiskFailure() {
+            var running = new Running(enabledVm(), ALPHA_REPLICA);
+            var stopDecision = decide(running, new VmInput.DiskFailed(ALPHA_REPLICA, "root", "EIO"));
+            assertThat(stopDecision.actions()).containsExactly(new VmAction.StopReplica(ALPHA_REPLICA, true));
 
-            assertThat(hears(after(running, failed.events()), gone(Cause.STOPPED)))
+            assertThat(decide(applyEvents(running, stopDecision.events()), replicaTerminated(Cause.STOPPED)))
                     .satisfies(decision ->
                             assertThat(decision.events())
                                     .contains(
@@ -179,7 +179,7 @@ class VmRecoveryTest {
                                                     AT,
                                                     BETA,
                                                     List.of(
-                                                            new Refusal(
+                                                            new PlacementRefusal(
                                                                     ALPHA,
                                                                     "the VM's disk failed there",
                                                                     true)))))
@@ -187,27 +187,27 @@ class VmRecoveryTest {
                             assertThat(decision.actions())
                                     .containsExactly(
                                             new VmAction.Release(ALPHA, E7),
-                                            new VmAction.Reserve(BETA, E8, MEMORY)));
+                                            new VmAction.Reserve(BETA, E8, MEMORY_MIB)));
         }
 
         @Test
-        void aPanickedGuestStartsHereAtOnceAndTheNextTimeAfterAPause() {
-            var first = panicked(wanted());
-            assertThat(hears(first, gone(Cause.STOPPED)).actions())
-                    .containsExactly(new VmAction.StartReplica(NEXT, SPEC, Past.NONE));
+        void restartsImmediatelyAfterFirstPanicAndBacksOffAfterSecond() {
+            var firstPanic = afterPanic(enabledVm());
+            assertThat(decide(firstPanic, replicaTerminated(Cause.STOPPED)).actions())
+                    .containsExactly(new VmAction.StartReplica(NEXT_RUN_RIGHT, SPEC, DiskHistory.NONE));
 
-            var second = panicked(wanted().failed(1));
-            assertThat(hears(second, gone(Cause.STOPPED)).actions())
-                    .containsExactly(new VmAction.WakeAfter(Duration.ofSeconds(1), E7));
+            var secondPanic = afterPanic(enabledVm().withFailures(1));
+            assertThat(decide(secondPanic, replicaTerminated(Cause.STOPPED)).actions())
+                    .containsExactly(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), E7));
         }
     }
 
     @Nested
-    class Report {
-        private final VmState running = new Running(wanted(), RIGHT);
+    class FailoverReport {
+        private final VmState running = new Running(enabledVm(), ALPHA_REPLICA);
 
-        private static VmEvent began(int number, String cause, boolean fencing) {
-            return new VmEvent.FailoverBegan(AT, number, cause, RIGHT, fencing);
+        private static VmEvent failoverBegan(int number, String cause, boolean needsFencing) {
+            return new VmEvent.FailoverBegan(AT, number, cause, ALPHA_REPLICA, needsFencing);
         }
 
         @ParameterizedTest
@@ -218,40 +218,40 @@ class VmRecoveryTest {
                     "LEASE|the watchdog killed QEMU because the lease expired: detail",
                     "STOPPED|stopped: detail"
                 })
-        void saysWhyAReplicaEnded(Cause cause, String words) {
-            var decision = hears(running, gone(cause));
+        void recordsWhyReplicaExited(Cause cause, String description) {
+            var decision = decide(running, replicaTerminated(cause));
 
-            assertThat(decision.events()).first().isEqualTo(began(1, words, false));
+            assertThat(decision.events()).first().isEqualTo(failoverBegan(1, description, false));
             assertThat(
-                            VmLife.vm(after(running, decision.events()))
+                            VmStateMachine.vm(applyEvents(running, decision.events()))
                                     .failover()
                                     .orElseThrow()
                                     .steps())
                     .first()
-                    .isEqualTo(new Failover.Step(AT, "alpha", words, -1));
+                    .isEqualTo(new Failover.Step(AT, "alpha", description, -1));
         }
 
         @Test
-        void saysThatTheGuestPanicked() {
-            assertThat(hears(running, new VmInput.GuestPanicked(RIGHT)).events())
+        void recordsGuestPanic() {
+            assertThat(decide(running, new VmInput.GuestPanicked(ALPHA_REPLICA)).events())
                     .first()
-                    .isEqualTo(began(1, "guest kernel panic", false));
+                    .isEqualTo(failoverBegan(1, "guest kernel panic", false));
         }
 
         @Test
-        void endsWhenItRunsAgainAndTheNextOneHasTheNextNumber() {
-            var died = after(running, hears(running, gone(Cause.DIED)).events());
-            var started = new VmInput.ReplicaStarted(NEXT, "pid 1", List.of());
-            var again = after(died, hears(died, started).events());
+        void failoverEndsOnRestartAndNextFailoverGetsNextNumber() {
+            var afterCrash = applyEvents(running, decide(running, replicaTerminated(Cause.DIED)).events());
+            var started = new VmInput.ReplicaStarted(NEXT_RUN_RIGHT, "pid 1", List.of());
+            var restarted = applyEvents(afterCrash, decide(afterCrash, started).events());
 
-            assertThat(VmLife.vm(again).failover()).isEmpty();
-            assertThat(VmLife.vm(again).reports())
+            assertThat(VmStateMachine.vm(restarted).failover()).isEmpty();
+            assertThat(VmStateMachine.vm(restarted).reports())
                     .singleElement()
                     .satisfies(report -> {
                         assertThat(report.number()).isEqualTo(1);
                         assertThat(report.to()).contains(ALPHA);
                     });
-            assertThat(hears(again, new VmInput.GuestPanicked(NEXT)).events())
+            assertThat(decide(restarted, new VmInput.GuestPanicked(NEXT_RUN_RIGHT)).events())
                     .first()
                     .isInstanceOfSatisfying(
                             VmEvent.FailoverBegan.class,
@@ -259,35 +259,35 @@ class VmRecoveryTest {
         }
 
         @Test
-        void goesOnWithWhatHappensMeanwhile() {
-            var state = new Starting(wantedInFailover(), RIGHT);
+        void furtherFailuresBelongToSameFailover() {
+            var state = new Starting(vmInFailover(), ALPHA_REPLICA);
 
-            assertThat(hears(state, gone(Cause.DIED)).events())
+            assertThat(decide(state, replicaTerminated(Cause.DIED)).events())
                     .noneMatch(VmEvent.FailoverBegan.class::isInstance);
-            assertThat(hears(state, lost()).events())
-                    .contains(began(1, "server alpha is down", true));
+            assertThat(decide(state, serverLost()).events())
+                    .contains(failoverBegan(1, "server alpha is down", true));
         }
 
         @Test
-        void endsWhenTheVmIsNotWantedAnyMore() {
-            var waiting = new Waiting(wantedInFailover(), List.of());
-            var stopped = after(waiting, hears(waiting, new VmInput.Stop(false)).events());
+        void failoverEndsWhenVmIsStopped() {
+            var waiting = new Waiting(vmInFailover(), List.of());
+            var stopped = applyEvents(waiting, decide(waiting, new VmInput.Stop(false)).events());
 
-            assertThat(VmLife.vm(stopped).failover()).isEmpty();
-            assertThat(VmLife.vm(stopped).reports()).hasSize(1);
+            assertThat(VmStateMachine.vm(stopped).failover()).isEmpty();
+            assertThat(VmStateMachine.vm(stopped).reports()).hasSize(1);
         }
 
         /** It lost the other one of two, is to be stopped, and dies before it was told. */
         @Test
-        void isNotMadeOfAVmThatIsNotWanted() {
-            var vm = paired().at(E8).giveUp(SECONDARY).desiring(Desired.STOPPED, false);
+        void crashStartsNoFailoverWhenStopWasRequested() {
+            var vm = lockstepVm().with(E8).withTerminatingReplica(BETA_REPLICA).withDesiredState(DesiredState.STOPPED, false);
 
-            assertThat(hears(new GoingSolo(vm, RIGHT, SECONDARY), gone(Cause.DIED)))
+            assertThat(decide(new GoingSolo(vm, ALPHA_REPLICA, BETA_REPLICA), replicaTerminated(Cause.DIED)))
                     .isEqualTo(
                             accepted(
                                     List.of(
                                             new VmEvent.ReplicaEnded(
-                                                    AT, RIGHT, "QEMU exited: detail", true),
+                                                    AT, ALPHA_REPLICA, "QEMU exited: detail", true),
                                             new VmEvent.VmStopped(AT)),
                                     List.of(new VmAction.Release(ALPHA, E7))));
         }

@@ -2,88 +2,88 @@ package dev.belay.decision.vm.life;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.BETA;
-import static dev.belay.decision.Samples.BOTH;
+import static dev.belay.decision.Samples.BOTH_UP;
 import static dev.belay.decision.Samples.E8;
-import static dev.belay.decision.Samples.RIGHT;
-import static dev.belay.decision.Samples.SECONDARY;
-import static dev.belay.decision.Samples.paired;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
+import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.CopyStage;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.state.VmState.Copying;
+import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Stopping;
-import dev.belay.model.Desired;
+import dev.belay.model.DesiredState;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** A stop is asked of the guest, or is a kill: also one that comes after it was only asked. */
 class VmRequestsTest {
-    private static final VmInput ASK = new VmInput.Stop(false);
-    private static final VmInput KILL = new VmInput.Stop(true);
-    private static final VmAction KILL_ALPHA = new VmAction.StopReplica(RIGHT, true);
-    private static final VmAction KILL_BETA = new VmAction.StopReplica(SECONDARY, true);
+    private static final VmInput GRACEFUL_STOP = new VmInput.Stop(false);
+    private static final VmInput FORCED_STOP = new VmInput.Stop(true);
+    private static final VmAction KILL_PRIMARY = new VmAction.StopReplica(ALPHA_REPLICA, true);
+    private static final VmAction KILL_SECONDARY = new VmAction.StopReplica(BETA_REPLICA, true);
 
     private static List<VmAction> actions(VmState state, VmInput input) {
-        return ((Accepted<VmEvent, VmAction>) VmLife.decide(state, BOTH, input)).actions();
+        return ((Accepted<VmEvent, VmAction>) VmStateMachine.decide(state, BOTH_UP, input)).actions();
     }
 
     private static void assertIgnored(VmState state, VmInput input) {
-        assertThat(VmLife.decide(state, BOTH, input)).isInstanceOf(Ignored.class);
+        assertThat(VmStateMachine.decide(state, BOTH_UP, input)).isInstanceOf(Ignored.class);
     }
 
     @Test
-    void aStopThatWasAskedCanBeHurried() {
-        var asked = new Stopping(vm(Desired.STOPPED), RIGHT, false, false);
+    void forcedStopOverridesGracefulStop() {
+        var stopping = new Stopping(vm(DesiredState.STOPPED), ALPHA_REPLICA, false, false);
 
-        assertThat(actions(asked, KILL)).containsExactly(KILL_ALPHA);
-        assertIgnored(asked, ASK);
-        assertIgnored(new Stopping(vm(Desired.STOPPED), RIGHT, true, false), KILL);
+        assertThat(actions(stopping, FORCED_STOP)).containsExactly(KILL_PRIMARY);
+        assertIgnored(stopping, GRACEFUL_STOP);
+        assertIgnored(new Stopping(vm(DesiredState.STOPPED), ALPHA_REPLICA, true, false), FORCED_STOP);
     }
 
     @Test
-    void oneThatIsEndedToStartElsewhereIsKilledWhenItIsToStop() {
-        var moving = new Stopping(vm(Desired.RUNNING), RIGHT, false, true);
+    void forcedStopOverridesPlannedRestart() {
+        var restarting = new Stopping(vm(DesiredState.RUNNING), ALPHA_REPLICA, false, true);
 
-        assertThat(actions(moving, KILL)).containsExactly(KILL_ALPHA);
-        assertThat(actions(moving, ASK)).isEmpty();
+        assertThat(actions(restarting, FORCED_STOP)).containsExactly(KILL_PRIMARY);
+        assertThat(actions(restarting, GRACEFUL_STOP)).isEmpty();
     }
 
     @Test
-    void theGuestOfAPairIsAskedWhenItIsAlone() {
-        var raising = new Copying(paired().at(E8), RIGHT, SECONDARY, CopyStage.DISKS, 0);
+    void gracefulStopAbortsSyncFirst() {
+        var syncing = new Syncing(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0);
 
-        assertThat(actions(raising, ASK))
-                .containsExactly(new VmAction.GoSolo(RIGHT, SECONDARY), KILL_BETA);
-        assertThat(actions(raising, KILL)).containsExactly(KILL_BETA, KILL_ALPHA);
+        assertThat(actions(syncing, GRACEFUL_STOP))
+                .containsExactly(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
+        assertThat(actions(syncing, FORCED_STOP)).containsExactly(KILL_SECONDARY, KILL_PRIMARY);
     }
 
     @Test
-    void oneThatIsOnItsWayToBeAloneIsKilledAtOnceWhenThatIsWanted() {
-        var alone = new GoingSolo(paired().at(E8), RIGHT, SECONDARY);
-        var unwanted =
-                new GoingSolo(paired().at(E8).desiring(Desired.STOPPED, false), RIGHT, SECONDARY);
+    void forcedStopDoesNotWaitForLockstepPairToSplit() {
+        var goingSolo = new GoingSolo(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA);
+        var stopPending =
+                new GoingSolo(lockstepVm().with(E8).withDesiredState(DesiredState.STOPPED, false), ALPHA_REPLICA, BETA_REPLICA);
 
-        assertThat(actions(alone, ASK)).isEmpty();
-        assertThat(actions(alone, KILL)).containsExactly(KILL_ALPHA);
-        assertThat(actions(unwanted, KILL)).containsExactly(KILL_ALPHA);
+        assertThat(actions(goingSolo, GRACEFUL_STOP)).isEmpty();
+        assertThat(actions(goingSolo, FORCED_STOP)).containsExactly(KILL_PRIMARY);
+        assertThat(actions(stopPending, FORCED_STOP)).containsExactly(KILL_PRIMARY);
     }
 
     /** Neither answered when it was asked. */
     @Test
-    void aPairThatWasToStopIsKilledAtTheSecondWord() {
-        var vm = paired().at(E8).newestOn(ALPHA, BETA).desiring(Desired.STOPPED, false);
+    void forcedStopOverridesPendingStopOfLockstepVm() {
+        var vm = lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA).withDesiredState(DesiredState.STOPPED, false);
 
-        assertThat(actions(new Lockstep(vm, RIGHT, SECONDARY), KILL))
-                .containsExactly(KILL_BETA, KILL_ALPHA);
-        assertIgnored(new Lockstep(vm, RIGHT, SECONDARY), ASK);
+        assertThat(actions(new Lockstep(vm, ALPHA_REPLICA, BETA_REPLICA), FORCED_STOP))
+                .containsExactly(KILL_SECONDARY, KILL_PRIMARY);
+        assertIgnored(new Lockstep(vm, ALPHA_REPLICA, BETA_REPLICA), GRACEFUL_STOP);
     }
 }

@@ -29,25 +29,25 @@ public final class GoldenFiles {
      * sample, and that no file is left that nobody reads. The sample of an upcast manifest is the
      * present object.
      *
-     * @param folder in the sources, like {@code src/test/resources/golden}
+     * @param directory in the sources, like {@code src/test/resources/golden}
      * @throws AssertionError naming all that is wrong
      */
     public static void check(
-            Collection<? extends KryoTypes> types, Path folder, Map<String, ?> samples) {
-        check(types, folder, samples, Boolean.getBoolean("golden.write"));
+            Collection<? extends KryoTypes> types, Path directory, Map<String, ?> samples) {
+        check(types, directory, samples, Boolean.getBoolean("golden.write"));
     }
 
     static void check(
             Collection<? extends KryoTypes> types,
-            Path folder,
+            Path directory,
             Map<String, ?> samples,
-            boolean write) {
+            boolean writeMissing) {
         var codec = KryoCodec.of(types);
         var problems = new ArrayList<String>();
-        var unread = files(folder);
+        var unusedFiles = listFileNames(directory);
         for (var manifest : codec.persistedManifests()) {
-            var file = folder.resolve(fileName(manifest));
-            unread.remove(fileName(manifest));
+            var file = directory.resolve(fileName(manifest));
+            unusedFiles.remove(fileName(manifest));
             var sample = samples.get(manifest);
             if (sample == null) {
                 problems.add(manifest + ": no sample is given");
@@ -55,13 +55,13 @@ public final class GoldenFiles {
                 compare(codec, manifest, file, sample, problems);
             } else if (codec.isUpcast(manifest)) {
                 problems.add(manifest + ": its file is gone, " + file);
-            } else if (write) {
+            } else if (writeMissing) {
                 write(file, codec.toBytes(sample, manifest));
             } else {
                 problems.add(manifest + ": no file " + file + ", run with -Dgolden.write=true");
             }
         }
-        unread.forEach(name -> problems.add(name + ": no manifest reads this file any more"));
+        unusedFiles.forEach(name -> problems.add(name + ": no manifest reads this file any more"));
         if (!problems.isEmpty()) {
             throw new AssertionError(String.join(System.lineSeparator(), problems));
         }
@@ -70,9 +70,9 @@ public final class GoldenFiles {
     private static void compare(
             KryoCodec codec, String manifest, Path file, Object sample, List<String> problems) {
         try {
-            var read = codec.fromBytes(Files.readAllBytes(file), manifest);
-            if (!read.equals(sample)) {
-                problems.add(manifest + ": expected " + sample + ", but the file holds " + read);
+            var actual = codec.fromBytes(Files.readAllBytes(file), manifest);
+            if (!actual.equals(sample)) {
+                problems.add(manifest + ": expected " + sample + ", but the file holds " + actual);
             }
         } catch (IOException e) {
             problems.add(manifest + ": " + e.getMessage());
@@ -83,11 +83,11 @@ public final class GoldenFiles {
         return manifest.replace('/', '-') + SUFFIX;
     }
 
-    private static TreeSet<String> files(Path folder) {
+    private static TreeSet<String> listFileNames(Path directory) {
         var names = new TreeSet<String>();
-        if (Files.isDirectory(folder)) {
-            try (var list = Files.list(folder)) {
-                list.map(file -> String.valueOf(file.getFileName()))
+        if (Files.isDirectory(directory)) {
+            try (var files = Files.list(directory)) {
+                files.map(file -> String.valueOf(file.getFileName()))
                         .filter(name -> name.endsWith(SUFFIX))
                         .forEach(names::add);
             } catch (IOException e) {

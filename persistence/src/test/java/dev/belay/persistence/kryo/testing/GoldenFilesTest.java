@@ -12,76 +12,76 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class GoldenFilesTest {
-    record Made(String name) {}
+    record EventV1(String name) {}
 
-    record MadeWithPlace(String name, String place) {}
+    record EventV2(String name, String place) {}
 
-    private static final List<KryoTypes> FIRST =
-            List.of(registry -> registry.persisted(1000, "test.Made/1", Made.class));
-    private static final List<KryoTypes> SECOND =
+    private static final List<KryoTypes> V1_TYPES =
+            List.of(registry -> registry.persisted(1000, "test.Made/1", EventV1.class));
+    private static final List<KryoTypes> V2_TYPES =
             List.of(registry -> {
-                registry.persisted(1001, "test.Made/2", MadeWithPlace.class);
+                registry.persisted(1001, "test.Made/2", EventV2.class);
                 registry.upcast(
-                        "test.Made/1", Made.class, old -> new MadeWithPlace(old.name(), "nowhere"));
+                        "test.Made/1", EventV1.class, old -> new EventV2(old.name(), "nowhere"));
             });
-    private static final Map<String, ?> FIRST_SAMPLES = Map.of("test.Made/1", new Made("x"));
+    private static final Map<String, ?> V1_SAMPLES = Map.of("test.Made/1", new EventV1("x"));
 
-    @TempDir Path folder;
+    @TempDir Path directory;
 
     @Test
-    void aMissingFileIsAProblemUntilItIsWritten() {
-        assertThatThrownBy(() -> GoldenFiles.check(FIRST, folder, FIRST_SAMPLES, false))
+    void failsUntilMissingFileIsWritten() {
+        assertThatThrownBy(() -> GoldenFiles.check(V1_TYPES, directory, V1_SAMPLES, false))
                 .isInstanceOf(AssertionError.class)
                 .hasMessageContaining("-Dgolden.write=true");
-        GoldenFiles.check(FIRST, folder, FIRST_SAMPLES, true);
-        assertThat(folder.resolve("test.Made-1.bin")).exists();
-        GoldenFiles.check(FIRST, folder, FIRST_SAMPLES, false);
+        GoldenFiles.check(V1_TYPES, directory, V1_SAMPLES, true);
+        assertThat(directory.resolve("test.Made-1.bin")).exists();
+        GoldenFiles.check(V1_TYPES, directory, V1_SAMPLES, false);
     }
 
     @Test
-    void aSampleIsNeededForEachManifest() {
-        assertThatThrownBy(() -> GoldenFiles.check(FIRST, folder, Map.of(), true))
+    void failsWhenManifestHasNoSample() {
+        assertThatThrownBy(() -> GoldenFiles.check(V1_TYPES, directory, Map.of(), true))
                 .hasMessageContaining("test.Made/1: no sample");
     }
 
     @Test
-    void aFileIsNeverOverwritten() throws Exception {
-        GoldenFiles.check(FIRST, folder, FIRST_SAMPLES, true);
-        var before = Files.readAllBytes(folder.resolve("test.Made-1.bin"));
-        var other = Map.of("test.Made/1", new Made("other"));
-        assertThatThrownBy(() -> GoldenFiles.check(FIRST, folder, other, true))
+    void neverOverwritesExistingFile() throws Exception {
+        GoldenFiles.check(V1_TYPES, directory, V1_SAMPLES, true);
+        var originalBytes = Files.readAllBytes(directory.resolve("test.Made-1.bin"));
+        var changedSamples = Map.of("test.Made/1", new EventV1("other"));
+        assertThatThrownBy(() -> GoldenFiles.check(V1_TYPES, directory, changedSamples, true))
                 .hasMessageContaining("the file holds Made[name=x]");
-        assertThat(folder.resolve("test.Made-1.bin")).hasBinaryContent(before);
+        assertThat(directory.resolve("test.Made-1.bin")).hasBinaryContent(originalBytes);
     }
 
     @Test
-    void aRecordThatWasChangedInPlaceIsFound() throws Exception {
-        GoldenFiles.check(FIRST, folder, FIRST_SAMPLES, true);
-        List<KryoTypes> changed =
-                List.of(registry -> registry.persisted(1000, "test.Made/1", MadeWithPlace.class));
-        var samples = Map.of("test.Made/1", new MadeWithPlace("x", "y"));
-        assertThatThrownBy(() -> GoldenFiles.check(changed, folder, samples, false))
+    void detectsRecordChangedWithoutNewManifest() throws Exception {
+        GoldenFiles.check(V1_TYPES, directory, V1_SAMPLES, true);
+        List<KryoTypes> changedTypes =
+                List.of(registry -> registry.persisted(1000, "test.Made/1", EventV2.class));
+        var samples = Map.of("test.Made/1", new EventV2("x", "y"));
+        assertThatThrownBy(() -> GoldenFiles.check(changedTypes, directory, samples, false))
                 .hasMessageContaining("test.Made/1");
     }
 
     @Test
-    void anOldFileIsReadByTheUpcaster() {
-        GoldenFiles.check(FIRST, folder, FIRST_SAMPLES, true);
+    void readsLegacyFileThroughUpcaster() {
+        GoldenFiles.check(V1_TYPES, directory, V1_SAMPLES, true);
         var samples =
                 Map.of(
-                        "test.Made/1", new MadeWithPlace("x", "nowhere"),
-                        "test.Made/2", new MadeWithPlace("x", "y"));
-        GoldenFiles.check(SECOND, folder, samples, true);
-        GoldenFiles.check(SECOND, folder, samples, false);
+                        "test.Made/1", new EventV2("x", "nowhere"),
+                        "test.Made/2", new EventV2("x", "y"));
+        GoldenFiles.check(V2_TYPES, directory, samples, true);
+        GoldenFiles.check(V2_TYPES, directory, samples, false);
     }
 
     @Test
-    void aFileThatNobodyReadsAnyMoreIsFound() {
-        GoldenFiles.check(FIRST, folder, FIRST_SAMPLES, true);
-        List<KryoTypes> forgotten =
-                List.of(registry -> registry.persisted(1001, "test.Made/2", MadeWithPlace.class));
-        var samples = Map.of("test.Made/2", new MadeWithPlace("x", "y"));
-        assertThatThrownBy(() -> GoldenFiles.check(forgotten, folder, samples, true))
+    void detectsFileWithoutManifest() {
+        GoldenFiles.check(V1_TYPES, directory, V1_SAMPLES, true);
+        List<KryoTypes> typesWithoutUpcast =
+                List.of(registry -> registry.persisted(1001, "test.Made/2", EventV2.class));
+        var samples = Map.of("test.Made/2", new EventV2("x", "y"));
+        assertThatThrownBy(() -> GoldenFiles.check(typesWithoutUpcast, directory, samples, true))
                 .hasMessageContaining("test.Made-1.bin: no manifest reads this file");
     }
 }

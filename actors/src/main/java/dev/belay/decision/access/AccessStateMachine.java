@@ -1,0 +1,280 @@
+package dev.belay.decision.access;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.access.AccessEvent.LoggedIn;
+import dev.belay.decision.access.AccessEvent.LoggedOut;
+import dev.belay.decision.access.AccessEvent.PasswordSet;
+import dev.belay.decision.access.AccessEvent.TokenIssued;
+import dev.belay.decision.access.AccessEvent.TokenRemoved;
+import dev.belay.decision.access.AccessEvent.UserAdded;
+import dev.belay.decision.access.AccessEvent.UserRemoved;
+import dev.belay.decision.access.Accounts.Credential;
+import dev.belay.decision.access.Accounts.Token;
+import dev.belay.decision.access.Accounts.User;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** Decides who gets an account, a login or a token, as plain values. */
+public final class AccessStateMachine {
+    /** How long an invitation lets somebody choose a password. */
+    public static final Duration INVITATION_LIFETIME = Duration.ofDays(1);
+
+    public static final Duration LOGIN_LIFETIME = Duration.ofDays(30);
+    public static final Duration MAX_TOKEN_LIFETIME = Duration.ofDays(366);
+
+    /** For people and programs. */
+    public static final Pattern NAME_PATTERN = Pattern.compile("[a-z][a-z0-9.-]{0,39}");
+
+    /** Each request is compared with all of them. */
+    private static final int MAX_ACCOUNTS_PER_KIND = 200;
+
+    private static final int MAX_LOGINS_PER_USER = 20;
+
+    /** The record of events has these for who has no account. */
+    private static final Set<String> RESERVED_NAMES = Set.of("root", "somebody", "token-file");
+
+    private AccessStateMachine() {}
+
+    public static Decision<AccessEvent, Void> decide(
+            Accounts accounts, Instant at, AccessInput input) {
+        return switch (input) {
+            case AccessInput.AddUser(var name, var permissions, var invitation) ->
+                    validateNewAccount(accounts, name, permissions, accounts.users().size())
+                            .<Decision<AccessEvent, Void>>map(rejection -> rejection)
+                            .orElseGet(() ->
+                                    accepted(
+                                            new UserAdded(
+                                                    at,
+                                                    name,
+                                                    permissions,
+                                                    new Credential(
+                                                            "invitation",
+                                                            invitation,
+                                                            at.plus(INVITATION_LIFETIME)))));
+            case AccessInput.RemoveUser(var name) ->
+                    accounts.user(name).isPresent()
+                            ? accepted(new UserRemoved(at, name))
+                            : rejected(Reason.NOT_FOUND, "No such user: " + name);
+            case AccessInput.ChoosePassword(var invitation, var password, var clientName, var sessionSecret) ->
+                    accounts.findInvitedUser(invitation, at)
+                            .map(user ->
+                                    accepted(
+                                            new PasswordSet(at, user.name(), password),
+                                            loginEvent(at, user.name(), clientName, sessionSecret)))
+                            .orElseGet(() ->
+                                    rejected(
+                                            Reason.CONFLICT,
+                                            "This invitation code has already been used, is more than a day old, or does not belong to this cluster"));
+            case AccessInput.LogIn(var name, var password, var clientName, var sessionSecret) ->
+                    accounts.user(name).flatMap(User::password).filter(password::equals).isPresent()
+                            ? accepted(loginEvent(at, name, clientName, sessionSecret))
+                            : rejected(
+                                    Reason.CONFLICT,
+                                    "The account was changed during login. Try again");
+            case AccessInput.LogOut(var sessionSecret) ->
+                    accounts.users().stream()
+                            .filter(user -> containsSession(user.logins(), sessionSecret))
+                            .findFirst()
+                            .map(user -> accepted(new LoggedOut(at, user.name(), sessionSecret)))
+                            .orElseGet(() -> new Ignored<>("no such session"));
+            case AccessInput.ResetPassword(var name, var invitation) ->
+                    accounts.user(name)
+                            .map(user ->
+                                    accepted(
+                                            new UserAdded(
+                                                    at,
+                                                    name,
+                                                    user.permissions(),
+                                                    new Credential(
+                                                            "invitation",
+                                                            invitation,
+                                                            at.plus(INVITATION_LIFETIME)))))
+                            .orElseGet(() -> rejected(Reason.NOT_FOUND, "No such user: " + name));
+            case AccessInput.ChangePassword change -> changePassword(accounts, at, change);
+            case AccessInput.IssueToken token -> issueToken(accounts, at, token);
+            case AccessInput.RemoveToken(var name) ->
+                    accounts.token(name).isPresent()
+                            ? accepted(new TokenRemoved(at, name))
+                            : rejected(Reason.NOT_FOUND, "No such token: " + name);
+        };
+    }
+
+    private static Decision<AccessEvent, Void> changePassword(
+            Accounts accounts, Instant at, AccessInput.ChangePassword change) {
+        var user =
+                accounts.user(change.name())
+                        .filter(account -> account.password().equals(Optional.of(change.oldPassword())));
+        if (user.isEmpty()) {
+            return rejected(Reason.CONFLICT, "The account was changed meanwhile. Try again");
+        }
+        var logouts =
+                user.get().logins().stream()
+                        .map(Credential::secret)
+                        .filter(sessionSecret -> !sessionSecret.equals(change.sessionSecret()))
+                        .map(sessionSecret -> new LoggedOut(at, change.name(), sessionSecret));
+        return accepted(
+                Stream.concat(
+                                Stream.of(new PasswordSet(at, change.name(), change.newPassword())),
+                                logouts)
+                        .toArray(AccessEvent[]::new));
+    }
+
+    private static boolean containsSession(List<Credential> logins, SecretHash sessionSecret) {
+        return logins.stream().anyMatch(login -> login.secret().equals(sessionSecret));
+    }
+
+    private static Decision<AccessEvent, Void> issueToken(
+            Accounts accounts, Instant at, AccessInput.IssueToken token) {
+        var lifetime = token.lifetime();
+        if (lifetime.compareTo(Duration.ofMinutes(1)) < 0 || lifetime.compareTo(MAX_TOKEN_LIFETIME) > 0) {
+            return rejected(
+                    Reason.UNSUPPORTED,
+                    "Token lifetime must be between 1 minute and %d days"
+                            .formatted(MAX_TOKEN_LIFETIME.toDays()));
+        }
+        return validateNewAccount(accounts, token.name(), token.permissions(), accounts.tokens().size())
+                .<Decision<AccessEvent, Void>>map(rejection -> rejection)
+                .orElseGet(() ->
+                        accepted(
+                                new TokenIssued(
+                                        at,
+                                        new Credential(token.name(), token.secret(), at.plus(lifetime)),
+                                        token.permissions())));
+    }
+
+    private static LoggedIn loginEvent(Instant at, String name, String clientName, SecretHash sessionSecret) {
+        return new LoggedIn(at, name, new Credential(clientName, sessionSecret, at.plus(LOGIN_LIFETIME)));
+    }
+
+    /** Why somebody cannot get an account; empty: they can. */
+    private static Optional<Rejected<AccessEvent, Void>> validateNewAccount(
+            Accounts accounts, String name, Permissions permissions, int accountCount) {
+        if (!NAME_PATTERN.matcher(name).matches() || RESERVED_NAMES.contains(name)) {
+            return Optional.of(
+                    new Rejected<>(
+                            Reason.UNSUPPORTED,
+                            RESERVED_NAMES.contains(name)
+                                    ? "The name %s is reserved".formatted(name)
+                                    : "Names must be 1 to 40 characters (a-z, 0-9, '.' and '-') and start with a letter"));
+        }
+        if (permissions.role() == Role.ADMIN && !permissions.isForAllVms()) {
+            return Optional.of(
+                    new Rejected<>(
+                            Reason.UNSUPPORTED,
+                            "The admin role cannot be limited to specific VMs, because admins can grant access. Use the operator role, or omit the VM list"));
+        }
+        // Who never chose a password gets another invitation.
+        boolean hasPassword = accounts.user(name).flatMap(User::password).isPresent();
+        if (hasPassword || accounts.token(name).isPresent()) {
+            return Optional.of(
+                    new Rejected<>(
+                            Reason.EXISTS,
+                            hasPassword
+                                    ? "A user named %1$s already exists. To reset the password: belay user reset %1$s"
+                                            .formatted(name)
+                                    : "A token named %s already exists. Remove it first"
+                                            .formatted(name)));
+        }
+        return accountCount >= MAX_ACCOUNTS_PER_KIND
+                ? Optional.of(
+                        new Rejected<>(
+                                Reason.CONFLICT,
+                                "The limit of %d has been reached. Remove unused ones first"
+                                        .formatted(MAX_ACCOUNTS_PER_KIND)))
+                : Optional.empty();
+    }
+
+    private static Decision<AccessEvent, Void> accepted(AccessEvent... events) {
+        return new Accepted<>(List.of(events), List.of());
+    }
+
+    private static Decision<AccessEvent, Void> rejected(Reason reason, String message) {
+        return new Rejected<>(reason, message);
+    }
+
+    /** Exhaustive over events and free of rules. */
+    public static Accounts apply(Accounts accounts, AccessEvent event) {
+        long nextVersion = accounts.version() + 1;
+        return switch (event) {
+            case UserAdded(_, var name, var permissions, var invitation) ->
+                    new Accounts(
+                            nextVersion,
+                            Stream.concat(
+                                            usersExcept(accounts, name),
+                                            Stream.of(
+                                                    new User(
+                                                            name,
+                                                            permissions,
+                                                            Optional.empty(),
+                                                            Optional.of(invitation),
+                                                            List.of())))
+                                    .toList(),
+                            accounts.tokens());
+            case PasswordSet(_, var name, var password) ->
+                    updateUser(accounts, name, user -> user.with(password));
+            case LoggedIn(var at, var name, var login) ->
+                    updateUser(accounts, name, user -> user.with(addLogin(user.logins(), at, login)));
+            case LoggedOut(_, var name, var sessionSecret) ->
+                    updateUser(
+                            accounts,
+                            name,
+                            user ->
+                                    user.with(
+                                            user.logins().stream()
+                                                    .filter(login -> !login.secret().equals(sessionSecret))
+                                                    .toList()));
+            case UserRemoved(_, var name) ->
+                    new Accounts(nextVersion, usersExcept(accounts, name).toList(), accounts.tokens());
+            case TokenIssued(_, var credential, var permissions) ->
+                    new Accounts(
+                            nextVersion,
+                            accounts.users(),
+                            Stream.concat(
+                                            accounts.tokens().stream(),
+                                            Stream.of(new Token(credential, permissions)))
+                                    .toList());
+            case TokenRemoved(_, var name) ->
+                    new Accounts(
+                            nextVersion,
+                            accounts.users(),
+                            accounts.tokens().stream()
+                                    .filter(token -> !token.credential().name().equals(name))
+                                    .toList());
+        };
+    }
+
+    private static Stream<User> usersExcept(Accounts accounts, String name) {
+        return accounts.users().stream().filter(user -> !user.name().equals(name));
+    }
+
+    private static Accounts updateUser(Accounts accounts, String name, UnaryOperator<User> change) {
+        return new Accounts(
+                accounts.version() + 1,
+                accounts.users().stream()
+                        .map(user -> user.name().equals(name) ? change.apply(user) : user)
+                        .toList(),
+                accounts.tokens());
+    }
+
+    private static List<Credential> addLogin(List<Credential> logins, Instant at, Credential login) {
+        var validLogins = logins.stream().filter(session -> session.isValid(at)).toList();
+        // A browser that closes leaves its login behind, each day. It must not cost others theirs.
+        var sameClientLogins = validLogins.stream().filter(session -> session.name().equals(login.name())).toList();
+        var evictedLogins = sameClientLogins.subList(0, Math.max(0, sameClientLogins.size() + 1 - MAX_LOGINS_PER_USER / 2));
+        var retainedLogins = validLogins.stream().filter(session -> !evictedLogins.contains(session)).toList();
+        return Stream.concat(
+                        retainedLogins.stream().skip(Math.max(0, retainedLogins.size() + 1 - MAX_LOGINS_PER_USER)),
+                        Stream.of(login))
+                .toList();
+    }
+}

@@ -1,0 +1,90 @@
+package dev.belay.decision.alert;
+
+import dev.belay.decision.alert.Alert.Transition;
+import dev.belay.decision.backup.BackupPlans;
+import dev.belay.decision.drill.plan.DrillPlan;
+import dev.belay.decision.status.Concern;
+import dev.belay.decision.status.VmCondition;
+import dev.belay.decision.status.ValidityPeriod;
+import dev.belay.decision.status.ObservedCluster;
+import dev.belay.decision.status.ObservedNode;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * Decides whether a problem that has left the list is really over. It may only be hidden by a worse
+ * one.
+ *
+ * @param reportingNodes the nodes whose own problems are known
+ */
+public record AlertResolution(
+        ObservedCluster cluster,
+        Map<VmName, VmCondition> conditions,
+        BackupPlans backups,
+        DrillPlan drills,
+        Set<ServerName> reportingNodes) {
+    /** Begins the ID of a failing heartbeat, which belongs to whichever node leads. */
+    public static final String HEARTBEAT_ID_PREFIX = "heartbeat/";
+
+    private static final Optional<Transition> STILL_OPEN = Optional.empty();
+    private static final Optional<Transition> RESOLVED = Optional.of(Transition.RESOLVED);
+    private static final Optional<Transition> CLOSED = Optional.of(Transition.CLOSED);
+
+    /** Returns how the problem ended; empty if it has not, or nobody can tell. */
+    public Optional<Transition> outcome(Concern concern) {
+        if (!cluster.isCurrent() || !cluster.view().votes().hasQuorum()) {
+            return STILL_OPEN;
+        }
+        var subject = concern.id().split("/", -1)[1];
+        return switch (concern.kind()) {
+            case VOTES, DISARMED -> RESOLVED;
+            case VM -> vmOutcome(concern);
+            case BACKUP ->
+                    backups.find(new VmName(subject))
+                            .map(plan -> plan.lastSuccess().isPresent() ? RESOLVED : STILL_OPEN)
+                            .orElse(CLOSED);
+            case DRILL -> drills.schedule().isEmpty() ? CLOSED : nodeOutcome(subject);
+            case NETWORK -> cluster.nodes().stream().allMatch(AlertResolution::isResponding) ? RESOLVED : STILL_OPEN;
+            case ACCESS ->
+                    concern.id().startsWith(ValidityPeriod.CERTIFICATE_ID_PREFIX) ? selfReportedOutcome(subject) : RESOLVED;
+            case SERVER, WITNESS, COMPONENT, CLOCK, FENCE_AGENT -> nodeOutcome(subject);
+            case ALERTS -> concern.id().startsWith(HEARTBEAT_ID_PREFIX) ? RESOLVED : selfReportedOutcome(subject);
+        };
+    }
+
+    private Optional<Transition> selfReportedOutcome(String nodeName) {
+        return nodeOutcome(nodeName)
+                .filter(transition -> transition == Transition.CLOSED || reportingNodes.contains(new ServerName(nodeName)));
+    }
+
+    private Optional<Transition> nodeOutcome(String nodeName) {
+        return cluster.nodes().stream()
+                .filter(node -> node.name().value().equals(nodeName))
+                .findFirst()
+                .map(node -> isResponding(node) ? RESOLVED : STILL_OPEN)
+                .orElse(CLOSED);
+    }
+
+    private static boolean isResponding(ObservedNode node) {
+        return !node.status().isLost() && node.status() != ObservedNode.Status.ABSENT;
+    }
+
+    private Optional<Transition> vmOutcome(Concern concern) {
+
+        var result = RESOLVED;
+        for (var vm :
+                Stream.concat(concern.downVms().stream(), concern.unprotectedVms().stream()).toList()) {
+            var condition = conditions.getOrDefault(vm, VmCondition.OFF);
+            if (condition == VmCondition.OFF) {
+                result = CLOSED;
+            } else if (concern.downVms().contains(vm) ? !condition.isUp() : condition != VmCondition.PROTECTED) {
+                return STILL_OPEN;
+            }
+        }
+        return result;
+    }
+}

@@ -1,0 +1,81 @@
+package dev.belay.decision.backup;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.backup.BackupPlanEvent.BackupTried;
+import dev.belay.decision.backup.BackupPlanEvent.BackupsPlanned;
+import dev.belay.decision.backup.BackupPlanInput.PlanBackups;
+import dev.belay.decision.backup.BackupPlanInput.RecordAttempt;
+import java.time.Instant;
+import java.util.List;
+
+/**
+ * Keeps the plans of daily backups, and what came of them. Only a backup's end is stored: if the
+ * node that makes it dies, it is still due, and the next node begins it anew.
+ */
+public final class BackupPlanStateMachine {
+    /** All plans go from node to node in one message. */
+    static final int MAX_PLANS = 200;
+
+    private BackupPlanStateMachine() {}
+
+    public static Decision<BackupPlanEvent, Void> decide(
+            BackupPlans state, Instant at, BackupPlanInput input) {
+        return switch (input) {
+            case PlanBackups(var vm, var schedule)
+                    when schedule.equals(state.find(vm).map(BackupPlan::schedule)) ->
+                    new Ignored<>("schedule unchanged");
+            case PlanBackups(_, var schedule) when schedule.filter(newSchedule -> !newSchedule.hasValidTime()).isPresent() ->
+                    new Rejected<>(
+                            Reason.UNSUPPORTED,
+                            "Invalid time of day or unknown time zone '%s'. Use a time zone such as Europe/Berlin or UTC"
+                                    .formatted(schedule.get().zone()));
+            case PlanBackups(var vm, _) when state.find(vm).isEmpty() && state.plans().size() >= MAX_PLANS ->
+                    new Rejected<>(
+                            Reason.CONFLICT,
+                            "At most %d VMs can have scheduled backups. Remove another VM's schedule first"
+                                    .formatted(MAX_PLANS));
+            case PlanBackups(var vm, var schedule) -> accepted(new BackupsPlanned(at, vm, schedule));
+            case BackupPlanInput.RecordBackup(var vm, var backup) ->
+                    accepted(new BackupPlanEvent.BackupStored(at, vm, backup));
+            case BackupPlanInput.RecordSnapshot(var vm, var snapshot) when snapshot.pending() ->
+                    accepted(new BackupPlanEvent.SnapshotStarted(at, vm, snapshot));
+            case BackupPlanInput.RecordSnapshot(var vm, var snapshot) when snapshot.failed() ->
+                    accepted(new BackupPlanEvent.SnapshotFailed(at, vm, snapshot));
+            case BackupPlanInput.RecordSnapshot(var vm, var snapshot) ->
+                    accepted(new BackupPlanEvent.SnapshotSaved(at, vm, snapshot));
+            case BackupPlanInput.RemoveBackup(var vm, var id, var name, var directory) ->
+                    accepted(new BackupPlanEvent.BackupRemoved(at, vm, id, name, directory));
+            case BackupPlanInput.RestartSchedule(var vm, var planCreatedAt) ->
+                    state.find(vm).filter(plan -> plan.createdAt().equals(planCreatedAt)).isPresent()
+                            ? accepted(
+                                    new BackupsPlanned(at, vm, state.find(vm).map(BackupPlan::schedule)))
+                            : new Ignored<>("the schedule has changed");
+            case RecordAttempt report ->
+                    report.isNewTo(state)
+                            ? accepted(new BackupTried(at, report.vm(), report.attempt()))
+                            : new Ignored<>("already recorded, or the schedule was removed");
+        };
+    }
+
+    private static Decision<BackupPlanEvent, Void> accepted(BackupPlanEvent event) {
+        return new Accepted<>(List.of(event), List.of());
+    }
+
+    /** Exhaustive over events and free of rules. */
+    public static BackupPlans apply(BackupPlans state, BackupPlanEvent event) {
+        return switch (event) {
+            case BackupsPlanned(var at, var vm, var schedule) ->
+                    state.with(vm, schedule.map(newSchedule -> BackupPlan.of(vm, newSchedule, at)));
+            case BackupPlanEvent.BackupStored _,
+                    BackupPlanEvent.SnapshotEvent _,
+                    BackupPlanEvent.BackupRemoved _ ->
+                    state;
+            case BackupTried(_, var vm, var attempt) ->
+                    state.with(vm, state.find(vm).map(plan -> plan.withAttempt(attempt)));
+        };
+    }
+}

@@ -1,0 +1,62 @@
+package dev.belay.decision.backup;
+
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.RunRight;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** Finds the complete, current copies of a VM's disks. A copy that is being filled is not one. */
+public final class CompleteDiskCopies {
+    private CompleteDiskCopies() {}
+
+    /** Lists the copy that no guest uses first. */
+    public static List<BackupJob.Disks> of(VmState.Present vm) {
+        return switch (vm) {
+            case VmState.Running s ->
+                    disksInUseBy(
+                            Stream.concat(
+                                    s.vm().mirror().stream(),
+                                    Stream.of(s.runRight()).filter(_ -> s.vm().diskLender().isEmpty())));
+            case VmState.Lockstep s -> disksInUseBy(Stream.of(s.secondary(), s.primary()));
+            case VmState.Syncing s -> disksInUseBy(s.vm().mirror().stream());
+            case VmState.Stopped s ->
+                    s.vm().upToDateServers().stream()
+                            .<BackupJob.Disks>map(server ->
+                                    new BackupJob.Offline(
+                                            server, s.vm().spec(), s.vm().diskHistory().withoutOrphanedDisks()))
+                            .toList();
+            case VmState.Waiting _,
+                    VmState.Placing _,
+                    VmState.Starting _,
+                    VmState.Pairing _,
+                    VmState.GoingSolo _,
+                    VmState.Stopping _,
+                    VmState.FailingOver _,
+                    VmState.BackingOff _ ->
+                    List.of();
+        };
+    }
+
+    private static List<BackupJob.Disks> disksInUseBy(Stream<RunRight> replicas) {
+        return replicas.<BackupJob.Disks>map(BackupJob.InUse::new).toList();
+    }
+
+    /** Explains why there is none. */
+    public static String unavailableReason(VmState.Present vm) {
+        var name = vm.vm().spec().name();
+        return switch (vm) {
+            case VmState.Syncing _ ->
+                    "VM '%s' is syncing to another server; wait for the sync to finish"
+                            .formatted(name);
+            case VmState.Stopped _ ->
+                    "VM '%s' has never run, so its disks do not exist yet; start it once"
+                            .formatted(name);
+            case VmState.Waiting _, VmState.BackingOff _ ->
+                    "VM '%1$s' is waiting to start. Stop it first: belay vm stop %1$s --wait"
+                            .formatted(name);
+            default ->
+                    "VM '%s' is starting, stopping or failing over; try again in a moment"
+                            .formatted(name);
+        };
+    }
+}

@@ -1,0 +1,103 @@
+package dev.belay.decision.cluster;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.cluster.ClusterEvent.ClusterArmed;
+import dev.belay.decision.cluster.ClusterEvent.ClusterDisarmed;
+import dev.belay.decision.cluster.ClusterEvent.LeaseTermsSet;
+import dev.belay.decision.cluster.ClusterState.Armed;
+import dev.belay.decision.cluster.ClusterState.Disarmed;
+import dev.belay.model.LeaseTerms;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Whether Belay moves VMs by itself, as plain values.
+ *
+ * <pre>
+ *  Armed --Disarm--> Disarmed --Arm, TimeOver--> Armed
+ *                    ^    |
+ *                    +----+ Disarm
+ * </pre>
+ *
+ * <p>And which lease terms all its servers have: those of the first one that asked.
+ *
+ * <p>Others see it in their view and heed it as advice: a moment too late or too early costs a move
+ * or delays one, and never a second copy.
+ */
+public final class ClusterStateMachine {
+    /** A cluster is never without its protection for longer than this. */
+    public static final Duration MAX_DISARM_DURATION = Duration.ofHours(24);
+
+    private ClusterStateMachine() {}
+
+    public static Decision<ClusterEvent, ClusterAction> decide(
+            ClusterState state, Instant at, ClusterInput input) {
+        return switch (input) {
+            case ClusterInput.Disarm request
+                    when request.duration().compareTo(Duration.ofSeconds(1)) < 0
+                            || request.duration().compareTo(MAX_DISARM_DURATION) > 0 ->
+                    new Rejected<>(
+                            Reason.UNSUPPORTED,
+                            "Automatic failover can be disarmed for 1 s to %d h at a time, not for %s"
+                                    .formatted(MAX_DISARM_DURATION.toHours(), request.duration()));
+            case ClusterInput.Disarm(var duration, var requestedBy, var reason) -> {
+                var period = new DisarmPeriod(at, duration, requestedBy, reason);
+                long periodNumber = state.disarmCount() + 1;
+                yield new Accepted<>(
+                        List.of(new ClusterDisarmed(at, periodNumber, period)),
+                        List.of(new ClusterAction.ScheduleRearm(periodNumber, period)));
+            }
+            case ClusterInput.ProposeLeaseTerms(var terms, var replaceExisting) ->
+                    state.leaseTerms().isEmpty() || (replaceExisting && !state.leaseTerms().get().equals(terms))
+                            ? new Accepted<>(List.of(new LeaseTermsSet(at, terms)), List.of())
+                            : new Ignored<>("lease settings already stored");
+            case ClusterInput.Arm _ -> arm(state, at, "requested by an operator");
+            case ClusterInput.DisarmExpired(var periodNumber) ->
+                    periodNumber == state.disarmCount()
+                            ? arm(state, at, "the disarm period expired")
+                            : new Ignored<>("refers to an earlier disarm period");
+        };
+    }
+
+    private static Decision<ClusterEvent, ClusterAction> arm(
+            ClusterState state, Instant at, String reason) {
+        return switch (state) {
+            case Armed _ -> new Ignored<>("already armed");
+            case Disarmed _ -> new Accepted<>(List.of(new ClusterArmed(at, reason)), List.of());
+        };
+    }
+
+    /** Exhaustive over events and free of rules. */
+    public static ClusterState apply(ClusterState state, ClusterEvent event) {
+        return switch (event) {
+            case ClusterDisarmed(_, var periodNumber, var period) ->
+                    new Disarmed(periodNumber, period, state.leaseTerms());
+            case ClusterArmed _ -> new Armed(state.disarmCount(), state.leaseTerms());
+            case LeaseTermsSet(_, var terms) -> state.with(terms);
+        };
+    }
+
+    /** Why a node with these terms is not admitted; empty: it is, as far as they go. */
+    public static Optional<String> checkLeaseTerms(LeaseTerms clusterTerms, LeaseTerms nodeTerms) {
+        return clusterTerms.equals(nodeTerms)
+                ? Optional.empty()
+                : Optional.of(
+                        "its lease settings differ from the cluster's. The node has belay.lease { %s }, but the cluster uses { %s }. Copy the cluster's values into the node's configuration file and restart it (to change them cluster-wide, see configuration.md)"
+                                .formatted(nodeTerms.toConfigString(), clusterTerms.toConfigString()));
+    }
+
+    /** What to send again after a restart, from the state alone. */
+    public static List<ClusterAction> pendingActions(ClusterState state) {
+        return switch (state) {
+            case Armed _ -> List.of();
+            case Disarmed(var periodNumber, var period, _) ->
+                    List.of(new ClusterAction.ScheduleRearm(periodNumber, period));
+        };
+    }
+}

@@ -1,0 +1,53 @@
+package dev.belay.decision.drill;
+
+import dev.belay.decision.status.Forecast;
+import dev.belay.decision.status.ObservedCluster;
+import dev.belay.decision.status.ObservedNode;
+import dev.belay.decision.status.FailureForecaster;
+import dev.belay.model.ServerName;
+import java.time.Instant;
+import java.util.Optional;
+
+/** Decides whether a node may start a drill. */
+public final class DrillPreconditions {
+    private DrillPreconditions() {}
+
+    /**
+     * Returns why the server cannot be cut off now; empty: it can.
+     *
+     * @param self the node that would monitor the drill
+     * @param versionError why the cluster version does not allow drills
+     * @param needsPowerOffConsent whether a fence agent may power the server off, and nobody has agreed
+     */
+    public static Optional<String> refusalReason(
+            ServerName server,
+            ServerName self,
+            Optional<String> versionError,
+            boolean needsPowerOffConsent,
+            ObservedCluster cluster,
+            Instant now) {
+        if (server.equals(self)) {
+            return Optional.of(
+                    "%s is isolated during its own drill and cannot monitor it. Start the drill from another node"
+                            .formatted(server));
+        }
+        return versionError.or(() -> Drill.refusalReason(findNode(server, cluster), cluster, forecast(server, cluster, now)))
+                .or(() ->
+                        needsPowerOffConsent
+                                ? Optional.of(
+                                        "The fence agent may actually power off %1$s, and you would have to power it back on. To proceed anyway: belay drill %1$s --switch-off"
+                                                .formatted(server))
+                                : Optional.empty());
+    }
+
+    public static Forecast forecast(ServerName server, ObservedCluster cluster, Instant now) {
+        return FailureForecaster.forecast(findNode(server, cluster), cluster, now);
+    }
+
+    private static ObservedNode findNode(ServerName server, ObservedCluster cluster) {
+        return cluster.nodes().stream()
+                .filter(node -> node.name().equals(server))
+                .findFirst()
+                .orElseThrow();
+    }
+}

@@ -1,0 +1,79 @@
+package dev.belay.decision.drill.plan;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.drill.plan.DrillPlan.Verdict;
+import dev.belay.decision.drill.plan.DrillPlan.LastDrill;
+import dev.belay.decision.drill.plan.DrillPlanEvent.DrillBegan;
+import dev.belay.decision.drill.plan.DrillPlanEvent.DrillEnded;
+import dev.belay.decision.drill.plan.DrillPlanEvent.DrillsPlanned;
+import dev.belay.model.ServerName;
+import java.time.Instant;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * Lets one node at a time begin a drill. That it began is stored before, so whoever comes second,
+ * or next after a failover, begins none.
+ */
+public final class DrillPlanStateMachine {
+    private DrillPlanStateMachine() {}
+
+    public static Decision<DrillPlanEvent, Void> decide(
+            DrillPlan state, Instant at, DrillPlanInput input) {
+        return switch (input) {
+            case DrillPlanInput.PlanDrills(var schedule) when schedule.equals(state.schedule()) ->
+                    new Ignored<>("schedule unchanged");
+            case DrillPlanInput.PlanDrills(var schedule)
+                    when schedule.filter(time -> !time.hasValidTime()).isPresent() ->
+                    new Rejected<>(
+                            Reason.UNSUPPORTED,
+                            "Invalid time of day or unknown time zone '%s'"
+                                    .formatted(schedule.get().zone()));
+            case DrillPlanInput.PlanDrills(var schedule) -> accepted(new DrillsPlanned(at, schedule));
+            case DrillPlanInput.BeginDrill(var server, var servers) ->
+                    state.dueServer(at, servers).filter(server::equals).isPresent()
+                            ? accepted(new DrillBegan(at, server))
+                            : new Rejected<>(
+                                    Reason.CONFLICT, "No drill is due on %s".formatted(server));
+            case DrillPlanInput.RecordDrillResult(var server, var verdict, var result) ->
+                    accepted(new DrillEnded(at, server, verdict, result));
+        };
+    }
+
+    private static Decision<DrillPlanEvent, Void> accepted(DrillPlanEvent event) {
+        return new Accepted<>(List.of(event), List.of());
+    }
+
+    /** Exhaustive over events and free of rules. */
+    public static DrillPlan apply(DrillPlan state, DrillPlanEvent event) {
+        return switch (event) {
+            case DrillsPlanned(var at, var schedule) -> new DrillPlan(schedule, at, state.lastDrills());
+            // Whoever has to look at the last one has to until this one has gone well.
+            case DrillBegan(var at, var server) ->
+                    withLastDrill(
+                            state,
+                            state.lastDrillOf(server)
+                                    .filter(LastDrill::needsAttention)
+                                    .map(drill ->
+                                            new LastDrill(server, at, Verdict.OTHERWISE, drill.result()))
+                                    .orElse(new LastDrill(server, at, Verdict.UNKNOWN, "")));
+            case DrillEnded(var at, var server, var verdict, var result) ->
+                    withLastDrill(state, new LastDrill(server, at, verdict, result));
+        };
+    }
+
+    private static DrillPlan withLastDrill(DrillPlan state, LastDrill drill) {
+        return new DrillPlan(
+                state.schedule(),
+                state.scheduledAt(),
+                Stream.concat(drillsExcept(state, drill.server()), Stream.of(drill)).toList());
+    }
+
+    private static Stream<LastDrill> drillsExcept(DrillPlan state, ServerName server) {
+        return state.lastDrills().stream().filter(drill -> !drill.server().equals(server));
+    }
+}

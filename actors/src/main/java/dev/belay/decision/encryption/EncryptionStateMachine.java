@@ -1,0 +1,151 @@
+package dev.belay.decision.encryption;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.encryption.EncryptionState.NodeKey;
+import dev.belay.decision.encryption.EncryptionEvent.EncryptionConfigured;
+import dev.belay.decision.encryption.EncryptionEvent.KeyRenewalRequested;
+import dev.belay.decision.encryption.EncryptionEvent.NodeKeyForgotten;
+import dev.belay.decision.encryption.EncryptionEvent.NodeKeyPublished;
+import dev.belay.decision.encryption.EncryptionEvent.PlaintextPortsClosed;
+import dev.belay.model.ServerName;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * How a cluster comes to speak encrypted, and back, node by node. Nobody is told to do what others
+ * would not hear: ports close once all speak so, and nobody speaks readably before all ports are
+ * open again.
+ */
+public final class EncryptionStateMachine {
+    private static final Pattern KEY_PATTERN = Pattern.compile("[A-Za-z0-9+/]{43}=");
+
+    private static final Pattern IPV4_PATTERN = Pattern.compile("\\d{1,3}(\\.\\d{1,3}){3}");
+
+    private EncryptionStateMachine() {}
+
+    public static Decision<EncryptionEvent, Void> decide(
+            EncryptionState state, Instant at, EncryptionInput input) {
+        return switch (input) {
+            case EncryptionInput.SetEnabled(var enabled) when enabled == state.enabled() ->
+                    new Ignored<>("no change");
+            case EncryptionInput.SetEnabled(var enabled) -> accepted(new EncryptionConfigured(at, enabled));
+            case EncryptionInput.ForgetKey(var node) when state.keyOf(node).isEmpty() ->
+                    new Ignored<>("the node has not published a key");
+            case EncryptionInput.ForgetKey(var node) -> {
+                var keyForgotten = new NodeKeyForgotten(at, node);
+                yield new Accepted<>(
+                        state.enabled()
+                                ? List.of(new EncryptionConfigured(at, false), keyForgotten)
+                                : List.of(keyForgotten),
+                        List.of());
+            }
+            case EncryptionInput.RenewKey(var node)
+                    when state.pendingRenewals().contains(node)
+                            || state.keyOf(node).flatMap(NodeKey::nextKey).isPresent() ->
+                    new Ignored<>("already in progress");
+            case EncryptionInput.RenewKey(var node) when state.keyOf(node).isEmpty() ->
+                    new Rejected<>(
+                            Reason.CONFLICT, "%s has not published a key yet".formatted(node));
+            case EncryptionInput.RenewKey(var node) -> accepted(new KeyRenewalRequested(at, node));
+            case EncryptionInput.EnableByDefault _ when state.version() > 0 ->
+                    new Ignored<>("encryption already configured");
+            case EncryptionInput.EnableByDefault _ -> accepted(new EncryptionConfigured(at, true));
+            case EncryptionInput.PublishKey(var key) when state.keyOf(key.node()).equals(Optional.of(key)) ->
+                    new Ignored<>("already known");
+            case EncryptionInput.PublishKey(var key) -> publishKey(state, at, key);
+            case EncryptionInput.Admit(var node, _, var key) when state.keyOf(node).isPresent() ->
+                    state.keyOf(node).filter(published -> published.key().equals(key)).isPresent()
+                            ? new Ignored<>("already admitted")
+                            : new Rejected<>(
+                                    Reason.CONFLICT,
+                                    "%1$s has already joined with a different key. If that was this machine, remove it with 'belay server remove %1$s' and join again under a new name"
+                                            .formatted(node));
+            // It starts as all others are by then.
+            case EncryptionInput.Admit(var node, var address, var key) ->
+                    publishKey(
+                            state,
+                            at,
+                            new NodeKey(node, address, key, state.plaintextClosed(), state.plaintextClosed()));
+            case EncryptionInput.ClosePlaintextPorts(var nodes) ->
+                    state.enabled() && !state.plaintextClosed() && state.areAllSendingEncrypted(nodes)
+                            ? accepted(new PlaintextPortsClosed(at))
+                            : new Ignored<>("not all nodes encrypt their traffic yet");
+        };
+    }
+
+    /** Two nodes with one key would take each other's place. */
+    private static Decision<EncryptionEvent, Void> publishKey(EncryptionState state, Instant at, NodeKey key) {
+        if (!key.allKeys().allMatch(publicKey -> KEY_PATTERN.matcher(publicKey).matches())) {
+            return new Rejected<>(Reason.CONFLICT, "%s sent an invalid key".formatted(key.node()));
+        }
+        if (!IPV4_PATTERN.matcher(key.address()).matches()) {
+            return new Rejected<>(
+                    Reason.CONFLICT,
+                    "Cluster encryption requires IPv4, but %s has the address %s"
+                            .formatted(key.node(), key.address()));
+        }
+        return state.keys().stream()
+                .filter(other -> !other.node().equals(key.node()))
+                .filter(other -> other.allKeys().anyMatch(key.allKeys().toList()::contains))
+                .findFirst()
+                .<Decision<EncryptionEvent, Void>>map(other ->
+                        new Rejected<>(
+                                Reason.CONFLICT,
+                                "%s has the same key as %s because its data directory was copied. Delete tunnel/key from the copy"
+                                        .formatted(key.node(), other.node())))
+                .orElseGet(() -> accepted(new NodeKeyPublished(at, key)));
+    }
+
+    private static Decision<EncryptionEvent, Void> accepted(EncryptionEvent event) {
+        return new Accepted<>(List.of(event), List.of());
+    }
+
+    /** Exhaustive over events and free of rules. */
+    public static EncryptionState apply(EncryptionState state, EncryptionEvent event) {
+        long version = state.version() + 1;
+        return switch (event) {
+            case EncryptionConfigured(_, var enabled) ->
+                    new EncryptionState(version, enabled, false, state.keys(), state.pendingRenewals());
+            case NodeKeyPublished(_, var key) ->
+                    new EncryptionState(
+                            version,
+                            state.enabled(),
+                            state.plaintextClosed(),
+                            Stream.concat(keysExcept(state, key.node()), Stream.of(key)).toList(),
+                            key.nextKey().isPresent()
+                                    ? renewalsWithout(state, key.node())
+                                    : state.pendingRenewals());
+            case KeyRenewalRequested(_, var node) ->
+                    new EncryptionState(
+                            version,
+                            state.enabled(),
+                            state.plaintextClosed(),
+                            state.keys(),
+                            Stream.concat(state.pendingRenewals().stream(), Stream.of(node)).toList());
+            case NodeKeyForgotten(_, var node) ->
+                    new EncryptionState(
+                            version,
+                            state.enabled(),
+                            state.plaintextClosed(),
+                            keysExcept(state, node).toList(),
+                            renewalsWithout(state, node));
+            case PlaintextPortsClosed _ ->
+                    new EncryptionState(version, state.enabled(), true, state.keys(), state.pendingRenewals());
+        };
+    }
+
+    private static List<ServerName> renewalsWithout(EncryptionState state, ServerName node) {
+        return state.pendingRenewals().stream().filter(other -> !other.equals(node)).toList();
+    }
+
+    private static Stream<NodeKey> keysExcept(EncryptionState state, ServerName node) {
+        return state.keys().stream().filter(other -> !other.node().equals(node));
+    }
+}

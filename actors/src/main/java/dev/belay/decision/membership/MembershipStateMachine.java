@@ -1,0 +1,232 @@
+package dev.belay.decision.membership;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.membership.MemberList.Invitation;
+import dev.belay.decision.membership.MemberList.Member;
+import dev.belay.decision.membership.MembershipEvent.ClusterFounded;
+import dev.belay.decision.membership.MembershipEvent.NodeAdded;
+import dev.belay.decision.membership.MembershipEvent.NodeRemoved;
+import dev.belay.decision.membership.MembershipEvent.JoinTokenCreated;
+import dev.belay.decision.membership.MembershipEvent.MaxVotersSet;
+import dev.belay.model.ServerName;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Who is in the cluster, as plain values. One event uses up a token and adds its node. */
+public final class MembershipStateMachine {
+    /** How long a token lets somebody join. */
+    public static final Duration TOKEN_LIFETIME = Duration.ofHours(1);
+
+    /** Each is heard by all others. */
+    public static final int MAX_NODES = 100;
+
+    /** Old tokens are told from foreign ones for so long. */
+    private static final Duration EXPIRED_TOKEN_RETENTION = Duration.ofDays(1);
+
+    private static final int MAX_UNUSED_TOKENS = 100;
+
+    /** What whoever wants to change the list is told where there is none in the journal. */
+    public static final String STATIC_MEMBERSHIP_MESSAGE =
+            "This cluster uses a static node list. Edit cluster.nodes in belay.conf on every node, as described in cluster.md";
+
+    private MembershipStateMachine() {}
+
+    public static Decision<MembershipEvent, Void> decide(
+            MemberList members, Instant at, MembershipInput input) {
+        return switch (input) {
+            case MembershipInput.CreateCluster(var founder) ->
+                    members.isFounded()
+                            ? new Ignored<>("cluster already created")
+                            : accepted(new ClusterFounded(at, founder));
+            case MembershipInput _ when !members.isFounded() ->
+                    conflict("The cluster is still being created. Try again in a moment");
+            case MembershipInput.Invite _ when members.nodes().size() >= MAX_NODES ->
+                    new Rejected<>(
+                            Reason.CONFLICT,
+                            "A cluster can have at most %d nodes. Create a second cluster"
+                                    .formatted(MAX_NODES));
+            case MembershipInput.Invite _
+                    when members.invitations().stream().filter(invitation -> isUsable(invitation, at)).count()
+                            >= MAX_UNUSED_TOKENS ->
+                    new Rejected<>(
+                            Reason.CONFLICT,
+                            "There are already %d unused join tokens. Use one of them, or wait an hour for them to expire"
+                                    .formatted(MAX_UNUSED_TOKENS));
+            case MembershipInput.Invite(var tokenHash) ->
+                    accepted(new JoinTokenCreated(at, tokenHash, at.plus(TOKEN_LIFETIME)));
+            case MembershipInput.Join join -> join(members, at, join);
+            case MembershipInput.SetMaxVoters(var maxVoters) when maxVoters == members.maxVoters() ->
+                    new Ignored<>("voter count unchanged");
+            case MembershipInput.SetMaxVoters(var maxVoters) -> {
+                var assignment = VoterSelection.assign(members.nodes(), members.raftIdsIssued(), maxVoters);
+                yield accepted(new MaxVotersSet(at, maxVoters, assignment.nodes(), assignment.raftIdsIssued()));
+            }
+            case MembershipInput.Remove(var name, var removalBlocker) -> remove(members, at, name, removalBlocker);
+        };
+    }
+
+    private static Decision<MembershipEvent, Void> accepted(MembershipEvent event) {
+        return new Accepted<>(List.of(event), List.of());
+    }
+
+    private static boolean isUsable(Invitation invitation, Instant at) {
+        return invitation.usedBy().isEmpty() && invitation.expiresAt().isAfter(at);
+    }
+
+    private static Decision<MembershipEvent, Void> join(
+            MemberList members, Instant at, MembershipInput.Join join) {
+        var token =
+                members.invitations().stream()
+                        .filter(invitation -> invitation.hash().equals(join.tokenHash()))
+                        .findFirst();
+        // An answer may get lost. Whoever asks again much later has lost its data instead.
+        if (token.isPresent()
+                && token.get().usedBy().equals(Optional.of(join.name()))
+                && token.get().expiresAt().isAfter(at)) {
+            return members.node(join.name())
+                    .filter(node -> node.address().equals(join.address()))
+                    .<Decision<MembershipEvent, Void>>map(_ -> new Ignored<>("already joined"))
+                    .orElseGet(() -> conflict("This token was already used by another machine"));
+        }
+        return refusalReason(members, at, join, token)
+                .map(MembershipStateMachine::conflict)
+                .orElseGet(() -> accepted(nodeAddedEvent(members, at, join)));
+    }
+
+    private static Decision<MembershipEvent, Void> conflict(String message) {
+        return new Rejected<>(Reason.CONFLICT, message);
+    }
+
+    /** Why a node may not join, and what to do; empty: it may. */
+    private static Optional<String> refusalReason(
+            MemberList members, Instant at, MembershipInput.Join join, Optional<Invitation> token) {
+        var newTokenHint = "Create a new one by running 'belay server add' on a cluster node";
+        if (token.isEmpty()) {
+            return Optional.of("This token does not belong to this cluster. " + newTokenHint);
+        }
+        if (token.get().usedBy().isPresent()) {
+            return Optional.of(
+                    "This token was already used by %s. %s"
+                            .formatted(token.get().usedBy().get(), newTokenHint));
+        }
+        if (!token.get().expiresAt().isAfter(at)) {
+            return Optional.of(
+                    "This token has expired (tokens are valid for one hour). " + newTokenHint);
+        }
+        if (join.replacedNode().isPresent() && members.node(join.replacedNode().get()).isEmpty()) {
+            return Optional.of(
+                    "Cannot replace %s: no such node. See: belay server list"
+                            .formatted(join.replacedNode().get()));
+        }
+        if (members.node(join.name()).isPresent() || members.formerNames().contains(join.name())) {
+            return Optional.of(
+                    "The name %s belongs to a %s member of this cluster. Choose a different name: belay join --name NAME"
+                            .formatted(
+                                    join.name(),
+                                    members.node(join.name()).isPresent() ? "current" : "former"));
+        }
+        var addressOwner =
+                membersExcept(members, join.replacedNode())
+                        .filter(node -> node.address().equals(join.address()))
+                        .findFirst();
+        return addressOwner
+                .map(node ->
+                        "The address %s is already used by %s. Specify this machine's address on the cluster network: belay join --address ADDRESS"
+                                .formatted(join.address(), node.name()))
+                .or(join::removalBlocker);
+    }
+
+    private static Stream<Member> membersExcept(MemberList members, Optional<ServerName> excluded) {
+        return members.nodes().stream().filter(node -> !Optional.of(node.name()).equals(excluded));
+    }
+
+    private static NodeAdded nodeAddedEvent(MemberList members, Instant at, MembershipInput.Join join) {
+        var nodes = new ArrayList<>(membersExcept(members, join.replacedNode()).toList());
+        nodes.add(new Member(join.name(), join.witness(), join.address(), ""));
+        var assignment = VoterSelection.assign(nodes, members.raftIdsIssued(), members.maxVoters());
+        return new NodeAdded(
+                at, join.name(), join.tokenHash(), join.replacedNode(), assignment.nodes(), assignment.raftIdsIssued());
+    }
+
+    private static Decision<MembershipEvent, Void> remove(
+            MemberList members, Instant at, ServerName name, Optional<String> removalBlocker) {
+        if (members.node(name).isEmpty()) {
+            return members.formerNames().contains(name)
+                    ? new Ignored<>("already removed")
+                    : new Rejected<>(Reason.NOT_FOUND, "No such node: " + name);
+        }
+        if (members.nodes().size() == 1) {
+            return conflict("%s is the only node in this cluster".formatted(name));
+        }
+        if (membersExcept(members, Optional.of(name)).allMatch(Member::witness)) {
+            return conflict("%s is the only server in this cluster".formatted(name));
+        }
+        if (removalBlocker.isPresent()) {
+            return conflict(removalBlocker.get());
+        }
+        var assignment =
+                VoterSelection.assign(
+                        membersExcept(members, Optional.of(name)).toList(), members.raftIdsIssued(), members.maxVoters());
+        return accepted(new NodeRemoved(at, name, assignment.nodes(), assignment.raftIdsIssued()));
+    }
+
+    /** Exhaustive over events and free of rules. */
+    public static MemberList apply(MemberList members, MembershipEvent event) {
+        return switch (event) {
+            case ClusterFounded(_, var founder) ->
+                    new MemberList(
+                            1, List.of(founder), 1, VoterSelection.DEFAULT_VOTER_COUNT, List.of(), List.of());
+            case JoinTokenCreated(var at, var tokenHash, var expiresAt) ->
+                    new MemberList(
+                            members.version() + 1,
+                            members.nodes(),
+                            members.raftIdsIssued(),
+                            members.maxVoters(),
+                            Stream.concat(
+                                            members.invitations().stream()
+                                                    .filter(invitation ->
+                                                            invitation.expiresAt().plus(EXPIRED_TOKEN_RETENTION).isAfter(at)),
+                                            Stream.of(new Invitation(tokenHash, expiresAt, Optional.empty())))
+                                    .toList(),
+                            members.formerNames());
+            case NodeAdded(_, var name, var tokenHash, var replacedNode, var nodes, var raftIdsIssued) ->
+                    new MemberList(
+                            members.version() + 1,
+                            nodes,
+                            raftIdsIssued,
+                            members.maxVoters(),
+                            members.invitations().stream()
+                                    .map(invitation ->
+                                            invitation.hash().equals(tokenHash)
+                                                    ? new Invitation(
+                                                            tokenHash, invitation.expiresAt(), Optional.of(name))
+                                                    : invitation)
+                                    .toList(),
+                            Stream.concat(members.formerNames().stream(), replacedNode.stream()).toList());
+            case MaxVotersSet(_, var maxVoters, var nodes, var raftIdsIssued) ->
+                    new MemberList(
+                            members.version() + 1,
+                            nodes,
+                            raftIdsIssued,
+                            maxVoters,
+                            members.invitations(),
+                            members.formerNames());
+            case NodeRemoved(_, var name, var nodes, var raftIdsIssued) ->
+                    new MemberList(
+                            members.version() + 1,
+                            nodes,
+                            raftIdsIssued,
+                            members.maxVoters(),
+                            members.invitations(),
+                            Stream.concat(members.formerNames().stream(), Stream.of(name)).toList());
+        };
+    }
+}

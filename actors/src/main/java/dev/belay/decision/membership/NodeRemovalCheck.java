@@ -1,0 +1,64 @@
+package dev.belay.decision.membership;
+
+import dev.belay.decision.cluster.QuorumStatus;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.ServerName;
+import java.util.Collection;
+import java.util.Optional;
+
+/**
+ * Decides whether a node can leave the cluster without losing quorum, data or a running VM.
+ *
+ * @param isOnlyVoter whether it has the only copy of the cluster log
+ * @param mayRunVms whether a VM may run on it
+ */
+public record NodeRemovalCheck(
+        ServerName name,
+        boolean isReachable,
+        boolean isOnlyVoter,
+        QuorumStatus quorum,
+        ServerState state,
+        boolean mayRunVms) {
+    /** Returns why the node cannot leave yet, and what to do; empty: it can. */
+    public Optional<String> refusalReason(Collection<Present> vms) {
+        if (isOnlyVoter) {
+            return Optional.of(
+                    "%s is the only voting node and has the only copy of the cluster log. First add a third node, such as a witness, and wait until it becomes a voter: belay server add"
+                            .formatted(name));
+        }
+        if (!quorum.unresponsive().isEmpty() && isReachable && quorum.voters().contains(name)) {
+            // The remaining voters could be too few to take this node's vote away.
+            return Optional.of(
+                    "%s is needed for quorum while %s is unreachable. Bring the unreachable node back, or remove or replace it first"
+                            .formatted(name, quorum.unresponsive().getFirst()));
+        }
+        var dependentVms =
+                vms.stream()
+                        .filter(vm -> vm.vm().isUpToDateOnlyOn(name))
+                        .map(vm -> vm.vm().spec().name().value())
+                        .sorted()
+                        .toList();
+        return dependentVms.isEmpty()
+                ? refuseIfVmsMayRun()
+                : Optional.of(
+                        "Only %s has up-to-date disks for %s. Start the server, or delete these VMs first: belay vm delete <name>"
+                                .formatted(name, String.join(", ", dependentVms)));
+    }
+
+    private Optional<String> refuseIfVmsMayRun() {
+        return switch (state) {
+            case ServerState.Unknown _, ServerState.Fenced _ -> Optional.empty();
+            case ServerState.Live live when live.maintenance().isPresent() && !mayRunVms ->
+                    Optional.empty();
+            case ServerState.Live _ when isReachable ->
+                    Optional.of(
+                            "%1$s may be running VMs. Evacuate it first: belay server maintenance %1$s"
+                                    .formatted(name));
+            case ServerState.Live _, ServerState.Suspect _, ServerState.Fencing _ ->
+                    Optional.of(
+                            "%s is not responding and has not been fenced yet, so it may still be running VMs. See: belay server list"
+                                    .formatted(name));
+        };
+    }
+}

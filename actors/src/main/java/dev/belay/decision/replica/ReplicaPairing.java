@@ -1,0 +1,317 @@
+package dev.belay.decision.replica;
+
+import dev.belay.decision.Transition;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.replica.ReplicaCommand.AwaitSync;
+import dev.belay.decision.replica.ReplicaCommand.Terminate;
+import dev.belay.decision.replica.ReplicaCommand.GoSolo;
+import dev.belay.decision.replica.ReplicaCommand.PersistEpochFloor;
+import dev.belay.decision.replica.ReplicaCommand.Prepare;
+import dev.belay.decision.replica.ReplicaCommand.Sync;
+import dev.belay.decision.replica.ReplicaCommand.NotifyEntity;
+import dev.belay.decision.replica.ReplicaState.Alone;
+import dev.belay.decision.replica.ReplicaState.PairRole;
+import dev.belay.decision.replica.ReplicaState.Borrowing;
+import dev.belay.decision.replica.ReplicaState.Syncing;
+import dev.belay.decision.replica.ReplicaState.Secondary;
+import dev.belay.decision.replica.ReplicaState.GoingSolo;
+import dev.belay.decision.replica.ReplicaState.Stopping;
+import dev.belay.decision.replica.ReplicaState.Primary;
+import dev.belay.decision.replica.ReplicaState.Running;
+import dev.belay.decision.replica.ReplicaState.MigratingToLender;
+import dev.belay.model.RunRight;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * What a replica that runs does with one on another server, as plain values.
+ *
+ * <pre>
+ *  Alone --RaisePair--> Copying --Raised--> Leads          Follows
+ *    ^ ^                   |                  |               |
+ *    | +---- RaiseBroke ---+ (if undone)    GoSolo          GoSolo
+ *    +------------------------- WentSolo -- GoingSolo <-----------+
+ * </pre>
+ *
+ * <p>Invariants: with each second one a replica is raised once at most, over restarts of the
+ * process too, for the floor covers the pair: an order that was held up on its way never starts one
+ * that was given up. It leaves a partner only for an order that names this partner or a newer one.
+ */
+public final class ReplicaPairing {
+    /** After so many tries to go on alone the replica is given up, and the VM starts anew. */
+    static final int MAX_ROLE_CHANGE_ATTEMPTS = 5;
+
+    private ReplicaPairing() {}
+
+    // ---- the second one
+
+    /** The order to prepare it has come again while it lives. */
+    static Transition<ReplicaState, ReplicaCommand> prepare(
+            ReplicaState state, Running running, Prepare command) {
+        if (!(running.role() instanceof Secondary(var primary, var address))
+                || !primary.equals(command.primary())) {
+            return Transition.of(state);
+        }
+        // What it is prepared for may be something else by now.
+        return Transition.of(
+                state,
+                address.filter(preparedAddress -> preparedAddress.purpose() == command.purpose())
+                        .<ReplicaCommand>map(
+                                preparedAddress -> new NotifyEntity(new VmInput.SecondaryReady(running.runRight(), preparedAddress)))
+                        .orElse(command));
+    }
+
+    /** Answers a repeated order with what the hypervisor still knew of the secondary. */
+    static Transition<ReplicaState, ReplicaCommand> onPrepared(
+            ReplicaState state, Running running, ReplicaInput.SecondaryPrepared prepared) {
+        return running.role() instanceof Secondary(var primary, _) && primary.equals(prepared.primary())
+                ? Transition.of(
+                        state.withPhase(running.with(new Secondary(primary, Optional.of(prepared.address())))),
+                        new NotifyEntity(new VmInput.SecondaryReady(running.runRight(), prepared.address())))
+                : Transition.of(state);
+    }
+
+    /**
+     * Asks the hypervisor: only that knows whether the two are in lockstep, as this process may
+     * have come up since.
+     */
+    static Transition<ReplicaState, ReplicaCommand> awaitSync(
+            ReplicaState state, Running running, VmAction.AwaitSync command) {
+        return isSecondaryOf(running, command.primary())
+                ? Transition.of(state, new AwaitSync(running.runRight(), command.primary()))
+                : Transition.of(state);
+    }
+
+    static Transition<ReplicaState, ReplicaCommand> onSecondaryInSync(
+            ReplicaState state, Running running, ReplicaInput.SecondaryInSync event) {
+        return isSecondaryOf(running, event.primary())
+                ? Transition.of(state, new NotifyEntity(new VmInput.SyncConfirmed(event.primary(), running.runRight())))
+                : Transition.of(state);
+    }
+
+    private static boolean isSecondaryOf(Running running, RunRight primary) {
+        return running.role() instanceof Secondary s && s.primary().equals(primary);
+    }
+
+    // ---- the first one
+
+    static Transition<ReplicaState, ReplicaCommand> sync(
+            ReplicaState state, Running running, VmAction.StartSync command) {
+        var secondary = command.secondary();
+        return switch (running.role()) {
+            case Alone _ when !secondary.epoch().isAfter(state.epochFloor()) ->
+                    Transition.of(
+                            state,
+                            new NotifyEntity(
+                                    new VmInput.SyncFailed(
+                                            running.runRight(),
+                                            secondary,
+                                            "this sync attempt has already ended")));
+            case Alone _ -> {
+                var next = state.withEpochFloorAtLeast(secondary.epoch());
+                yield Transition.of(
+                        next.withPhase(running.with(new Syncing(secondary, true))),
+                        new PersistEpochFloor(next.epochFloor()),
+                        new Sync(running.runRight(), secondary, command.address()));
+            }
+            case Syncing s when s.secondary().equals(secondary) ->
+                    s.inProgress()
+                            ? Transition.of(state)
+                            : Transition.of(
+                                    state.withPhase(running.with(new Syncing(secondary, true))),
+                                    new Sync(running.runRight(), secondary, command.address()));
+            case Primary s when s.secondary().equals(secondary) ->
+                    Transition.of(
+                            state,
+                            new NotifyEntity(new VmInput.SyncCompleted(running.runRight(), secondary, List.of())));
+            // The one that it has is given up, or else there would be no newer one.
+            case Syncing s when secondary.epoch().isAfter(s.secondary().epoch()) ->
+                    startGoingSolo(state, running, s.secondary(), 1);
+            case Primary s when secondary.epoch().isAfter(s.secondary().epoch()) ->
+                    startGoingSolo(state, running, s.secondary(), 1);
+            case Borrowing _, MigratingToLender _ -> ReplicaBorrowing.migrateToLender(state, running, command);
+            case Syncing _, Primary _, Secondary _, GoingSolo _ -> Transition.of(state);
+        };
+    }
+
+    static Transition<ReplicaState, ReplicaCommand> onSyncProgressed(
+            ReplicaState state, Running running, ReplicaInput.SyncProgressed progress) {
+        return isSyncing(running, progress.secondary())
+                ? Transition.of(
+                        state,
+                        new NotifyEntity(
+                                new VmInput.SyncAdvanced(
+                                        running.runRight(),
+                                        progress.secondary(),
+                                        progress.stage(),
+                                        progress.percent())))
+                : Transition.of(state);
+    }
+
+    static Transition<ReplicaState, ReplicaCommand> onSyncCompleted(
+            ReplicaState state, Running running, ReplicaInput.SyncCompleted event) {
+        if (running.role() instanceof MigratingToLender(var lender, _) && lender.equals(event.secondary())) {
+            return ReplicaBorrowing.onGuestSent(state, running, lender);
+        }
+        return isSyncing(running, event.secondary())
+                ? Transition.of(
+                        state.withPhase(running.with(new Primary(event.secondary()))),
+                        new NotifyEntity(
+                                new VmInput.SyncCompleted(
+                                        running.runRight(), event.secondary(), event.timings())))
+                : Transition.of(state);
+    }
+
+    static Transition<ReplicaState, ReplicaCommand> onSyncFailed(
+            ReplicaState state, Running running, ReplicaInput.SyncFailed failure) {
+        var secondary = failure.secondary();
+        if (running.role() instanceof MigratingToLender(var lender, var isSent) && lender.equals(secondary)) {
+            return isSent ? Transition.of(state) : ReplicaBorrowing.onMigrationFailed(state, running, failure);
+        }
+        if (!isSyncing(running, secondary)) {
+            return Transition.of(state);
+        }
+        if (!failure.rolledBack()) {
+            // Told again whenever the entity asks, until it orders to go on alone.
+            return onProblem(
+                    state,
+                    running.with(new Syncing(secondary, false)),
+                    new VmInput.PeerLost(running.runRight(), secondary, failure.reason()));
+        }
+        return Transition.of(
+                state.withPhase(withoutPeer(running)),
+                new NotifyEntity(new VmInput.SyncFailed(running.runRight(), secondary, failure.reason())));
+    }
+
+    private static boolean isSyncing(Running running, RunRight secondary) {
+        return (running.role() instanceof Syncing s && s.secondary().equals(secondary))
+                || running.role().equals(new MigratingToLender(secondary, false));
+    }
+
+    // ---- alone again
+
+    static Transition<ReplicaState, ReplicaCommand> goSolo(
+            ReplicaState state, Running running, VmAction.GoSolo command) {
+        var loser = command.loser();
+        var transition =
+                switch (running.role()) {
+                    case Alone _ -> reportSoloDone(state, running, loser);
+                    case Syncing s -> leavePeer(state, running, s.secondary(), loser);
+                    case Primary s -> leavePeer(state, running, s.secondary(), loser);
+                    case Secondary s when s.primary().equals(loser) -> startGoingSolo(state, running, loser, 1);
+                    case Secondary _, Borrowing _, MigratingToLender _ ->
+                            Transition.<ReplicaState, ReplicaCommand>of(state);
+                    case GoingSolo s when s.inProgress() ->
+                            Transition.<ReplicaState, ReplicaCommand>of(state);
+                    case GoingSolo s when s.attempts() >= MAX_ROLE_CHANGE_ATTEMPTS -> killReplica(state, running);
+                    case GoingSolo s -> startGoingSolo(state, running, s.loser(), s.attempts() + 1);
+                };
+        return advanceEpochFloor(state, loser, transition);
+    }
+
+    /**
+     * Leaves the partner, unless the order is about an earlier one: then it was held up on its way.
+     */
+    private static Transition<ReplicaState, ReplicaCommand> leavePeer(
+            ReplicaState state, Running running, RunRight peer, RunRight loser) {
+        return peer.epoch().isAfter(loser.epoch())
+                ? reportSoloDone(state, running, loser)
+                : startGoingSolo(state, running, peer, 1);
+    }
+
+    private static Transition<ReplicaState, ReplicaCommand> reportSoloDone(
+            ReplicaState state, Running running, RunRight loser) {
+        return Transition.of(state, new NotifyEntity(new VmInput.SoloDone(running.runRight(), loser, List.of())));
+    }
+
+    private static Transition<ReplicaState, ReplicaCommand> startGoingSolo(
+            ReplicaState state, Running running, RunRight loser, int attempts) {
+        return Transition.of(
+                state.withPhase(running.with(new GoingSolo(loser, attempts, true))),
+                new GoSolo(running.runRight(), loser));
+    }
+
+    static Transition<ReplicaState, ReplicaCommand> killReplica(ReplicaState state, Running running) {
+        return Transition.of(
+                state.withPhase(new Stopping(running.runRight(), true, true)), new Terminate(running.runRight(), true));
+    }
+
+    /** From here on no raise with the loser is begun, however late its order comes. */
+    private static Transition<ReplicaState, ReplicaCommand> advanceEpochFloor(
+            ReplicaState oldState, RunRight loser, Transition<ReplicaState, ReplicaCommand> transition) {
+        if (!loser.epoch().isAfter(oldState.epochFloor())) {
+            return transition;
+        }
+        var commands = new ArrayList<ReplicaCommand>();
+        commands.add(new PersistEpochFloor(loser.epoch()));
+        commands.addAll(transition.commands());
+        return new Transition<>(transition.state().withEpochFloorAtLeast(loser.epoch()), commands);
+    }
+
+    static Transition<ReplicaState, ReplicaCommand> onWentSolo(
+            ReplicaState state, Running running, ReplicaInput.WentSolo event) {
+        return isGoingSolo(running, event.loser())
+                ? Transition.of(
+                        state.withPhase(withoutPeer(running)),
+                        new NotifyEntity(
+                                new VmInput.SoloDone(
+                                        running.runRight(), event.loser(), event.timings())))
+                : Transition.of(state);
+    }
+
+    static Transition<ReplicaState, ReplicaCommand> onGoSoloFailed(
+            ReplicaState state, Running running, ReplicaInput.GoSoloFailed failure) {
+        return running.role() instanceof GoingSolo(var loser, var attempts, _)
+                        && loser.equals(failure.loser())
+                ? Transition.of(state.withPhase(running.with(new GoingSolo(loser, attempts, false))))
+                : Transition.of(state);
+    }
+
+    private static boolean isGoingSolo(Running running, RunRight loser) {
+        return running.role() instanceof GoingSolo s && s.loser().equals(loser);
+    }
+
+    /** Without a partner, what was wrong with the pair does not matter any more. */
+    private static Running withoutPeer(Running running) {
+        return running.with(new Alone()).with(running.problem().filter(report -> !isPairProblem(report)));
+    }
+
+    // ---- trouble
+
+    /**
+     * Keeps the trouble to tell it again. That of the pair does not replace that of the guest
+     * itself.
+     */
+    static Transition<ReplicaState, ReplicaCommand> onProblem(ReplicaState state, Running running, VmInput report) {
+        if (report instanceof VmInput.DiskStalled) {
+            // It may answer by the time that the entity asks.
+            return Transition.of(state, new NotifyEntity(report));
+        }
+        if (!isPairProblem(report)) {
+            return Transition.of(state.withPhase(running.with(Optional.of(report))), new NotifyEntity(report));
+        }
+        if (peerOf(running.role()).isEmpty()) {
+            return Transition.of(state);
+        }
+        boolean hasNoGuestProblem = running.problem().filter(existing -> !isPairProblem(existing)).isEmpty();
+        return Transition.of(state.withPhase(hasNoGuestProblem ? running.with(Optional.of(report)) : running), new NotifyEntity(report));
+    }
+
+    private static boolean isPairProblem(VmInput report) {
+        return report instanceof VmInput.PairNotification;
+    }
+
+    /** The partner, as long as neither of the two is told to go on alone. */
+    public static Optional<RunRight> peerOf(PairRole role) {
+        return switch (role) {
+            case Alone _, GoingSolo _ -> Optional.empty();
+            case Syncing s -> Optional.of(s.secondary());
+            case Primary s -> Optional.of(s.secondary());
+            case Secondary s -> Optional.of(s.primary());
+            case Borrowing s -> Optional.of(s.mirror());
+            case MigratingToLender s -> Optional.of(s.lender());
+        };
+    }
+}

@@ -1,0 +1,251 @@
+package dev.belay.decision.server;
+
+import dev.belay.decision.Transition;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.server.IncarnationCommand.Reattach;
+import dev.belay.decision.server.IncarnationCommand.KillAllReplicas;
+import dev.belay.decision.server.IncarnationCommand.HoldLease;
+import dev.belay.decision.server.IncarnationCommand.Join;
+import dev.belay.decision.server.IncarnationCommand.Persist;
+import dev.belay.decision.server.IncarnationState.Reattaching;
+import dev.belay.decision.server.IncarnationState.Joining;
+import dev.belay.decision.server.IncarnationState.CleaningUp;
+import dev.belay.decision.server.IncarnationState.Serving;
+import dev.belay.model.Incarnation;
+
+/**
+ * Pure state machine for how a server's node acquires and holds its incarnation.
+ *
+ * <pre>
+ *  Adopting --Adopted--> Asking --Welcome--> Serving
+ *                         | ^ ^                | |
+ *               MustClean | | +- LeaseRefused -+ | MustClean
+ *                         v |                    |
+ *                       Cleaning <---------------+
+ *
+ *  Serving --Leave--> Leaving --AllShutDown--> Ending --CleanDone--> Left
+ * </pre>
+ *
+ * <p>Invariants: an incarnation that was declared clean is never reused, even across node restarts,
+ * because the declaration is persisted before it is sent. Neither is an incarnation from an earlier
+ * boot: a node that accepted such a stale welcome would consider itself admitted while the cluster
+ * log waits for its next incarnation. Start orders are accepted only for the current incarnation
+ * (safety.md 1, 11).
+ */
+public final class IncarnationStateMachine {
+    private IncarnationStateMachine() {}
+
+    public static Transition<IncarnationState, IncarnationCommand> decide(
+            IncarnationState state, IncarnationInput input) {
+        if (input instanceof IncarnationInput.Leave) {
+            return leave(state);
+        }
+        return switch (state) {
+            case IncarnationState.Leaving s -> whenLeaving(s, input);
+            case IncarnationState.FinalCleanup s -> whenInFinalCleanup(s, input);
+            case IncarnationState.Left s -> whenLeft(s, input);
+            case Reattaching s -> whenReattaching(s, input);
+            case Joining s -> whenJoining(s, input);
+            case Serving s -> whenServing(s, input);
+            case CleaningUp s -> whenCleaningUp(s, input);
+        };
+    }
+
+    /**
+     * Whether to pass this order on to the VM's instance. Stop orders are always accepted once the
+     * node knows what is running. Other orders require the current incarnation, and are dropped
+     * when it is about to end.
+     */
+    public static boolean acceptsCommand(IncarnationState state, VmAction.ReplicaCommand command) {
+        boolean isStop = command instanceof VmAction.StopReplica;
+        return switch (state) {
+            case Serving(var lastIncarnation) -> isStop || command.runRight().incarnation().equals(lastIncarnation);
+            case Joining(var lastIncarnation, var cleanedUp) ->
+                    isStop || (!cleanedUp && command.runRight().incarnation().equals(lastIncarnation));
+            case IncarnationState.Leaving _ -> isStop;
+            case Reattaching _, CleaningUp _, IncarnationState.FinalCleanup _, IncarnationState.Left _ ->
+                    false;
+        };
+    }
+
+    /** The server announces its departure only after its last VM has stopped. */
+    private static Transition<IncarnationState, IncarnationCommand> leave(IncarnationState state) {
+        return switch (state) {
+            case Serving(var lastIncarnation) ->
+                    Transition.of(
+                            new IncarnationState.Leaving(lastIncarnation),
+                            new IncarnationCommand.ShutDownGuests());
+            case Joining(var lastIncarnation, var cleanedUp) when cleanedUp -> signOff(lastIncarnation);
+            case Reattaching(var lastIncarnation, _, _) -> startFinalCleanup(lastIncarnation);
+            case Joining(var lastIncarnation, _) -> startFinalCleanup(lastIncarnation);
+            case CleaningUp(_, var upTo, var inProgress) ->
+                    Transition.of(new IncarnationState.FinalCleanup(upTo, inProgress));
+            case IncarnationState.Leaving _, IncarnationState.FinalCleanup _, IncarnationState.Left _ ->
+                    Transition.of(state);
+        };
+    }
+
+    private static Transition<IncarnationState, IncarnationCommand> startFinalCleanup(Incarnation lastIncarnation) {
+        return Transition.of(
+                new IncarnationState.FinalCleanup(lastIncarnation, true),
+                new HoldLease(Incarnation.NONE),
+                new KillAllReplicas(lastIncarnation));
+    }
+
+    private static Transition<IncarnationState, IncarnationCommand> signOff(Incarnation lastIncarnation) {
+        return Transition.of(new IncarnationState.Left(lastIncarnation), new IncarnationCommand.SignOff(lastIncarnation));
+    }
+
+    /** The server keeps its lease while its guests shut down, which can take a while. */
+    private static Transition<IncarnationState, IncarnationCommand> whenLeaving(
+            IncarnationState.Leaving state, IncarnationInput input) {
+        return switch (input) {
+            case IncarnationInput.GuestsShutDown() -> startFinalCleanup(state.lastIncarnation());
+            case IncarnationInput.CleanUp(var upTo, var fenced)
+                    when fenced && !state.lastIncarnation().isAfter(upTo) ->
+                    startFinalCleanup(upTo);
+            case IncarnationInput.LeaseRefused(var incarnation) when incarnation.equals(state.lastIncarnation()) ->
+                    startFinalCleanup(state.lastIncarnation());
+            default -> Transition.of(state);
+        };
+    }
+
+    private static Transition<IncarnationState, IncarnationCommand> whenInFinalCleanup(
+            IncarnationState.FinalCleanup state, IncarnationInput input) {
+        return switch (input) {
+            // Existing disks may belong to another cluster. The next start checks that.
+            case IncarnationInput.CleanupCompleted() when state.lastIncarnation().equals(Incarnation.NONE) ->
+                    signOff(state.lastIncarnation());
+            case IncarnationInput.CleanupCompleted() -> {
+                var signedOff = signOff(state.lastIncarnation());
+                yield Transition.of(signedOff.state(), new Persist(state.lastIncarnation(), true), signedOff.commands().getFirst());
+            }
+            case IncarnationInput.CleanupFailed() ->
+                    Transition.of(new IncarnationState.FinalCleanup(state.lastIncarnation(), false));
+            case IncarnationInput.Tick() when !state.inProgress() -> startFinalCleanup(state.lastIncarnation());
+            default -> Transition.of(state);
+        };
+    }
+
+    /** Resends the farewell until the process exits, because messages can be lost. */
+    private static Transition<IncarnationState, IncarnationCommand> whenLeft(
+            IncarnationState.Left state, IncarnationInput input) {
+        return input instanceof IncarnationInput.Tick ? signOff(state.lastIncarnation()) : Transition.of(state);
+    }
+
+    /** Ignores other input until running instances are adopted. Senders retry. */
+    private static Transition<IncarnationState, IncarnationCommand> whenReattaching(
+            Reattaching state, IncarnationInput input) {
+        return switch (input) {
+            case IncarnationInput.Reattached() when state.lastIncarnation().equals(Incarnation.NONE) ->
+                    requestAdmission(state.lastIncarnation(), false);
+            case IncarnationInput.Reattached() ->
+                    state.rebooted() && !state.cleanedUp()
+                            ? startCleanup(state.lastIncarnation(), state.lastIncarnation())
+                            : requestAdmission(state.lastIncarnation(), state.cleanedUp());
+            case IncarnationInput.Tick() -> Transition.of(state, new Reattach());
+            case IncarnationInput.Admitted _,
+                    IncarnationInput.CleanUp _,
+                    IncarnationInput.CleanupCompleted _,
+                    IncarnationInput.CleanupFailed _,
+                    IncarnationInput.LeaseRefused _,
+                    IncarnationInput.Leave _,
+                    IncarnationInput.GuestsShutDown _ ->
+                    Transition.of(state);
+        };
+    }
+
+    private static Transition<IncarnationState, IncarnationCommand> whenJoining(
+            Joining state, IncarnationInput input) {
+        return switch (input) {
+            case IncarnationInput.Tick() -> requestAdmission(state.lastIncarnation(), state.cleanedUp());
+            // A late welcome must not revive an incarnation that was declared clean.
+            case IncarnationInput.Admitted(var incarnation)
+                    when state.lastIncarnation().isAfter(incarnation)
+                            || (state.cleanedUp() && state.lastIncarnation().equals(incarnation)) ->
+                    Transition.of(state);
+            // A new incarnation requires that all earlier instances have been killed.
+            case IncarnationInput.Admitted(var incarnation)
+                    when !state.cleanedUp() && !state.lastIncarnation().equals(incarnation) ->
+                    startCleanup(state.lastIncarnation(), incarnation);
+            case IncarnationInput.Admitted(var incarnation) ->
+                    Transition.of(
+                            new Serving(incarnation),
+                            new Persist(incarnation, false),
+                            new HoldLease(incarnation));
+            case IncarnationInput.CleanUp(var upTo, _)
+                    when state.lastIncarnation().isAfter(upTo) && !upTo.equals(Incarnation.NONE) ->
+                    Transition.of(state);
+            case IncarnationInput.CleanUp(var upTo, _) when state.cleanedUp() && state.lastIncarnation().equals(upTo) ->
+                    Transition.of(state);
+            case IncarnationInput.CleanUp(var upTo, _) -> startCleanup(state.lastIncarnation(), upTo);
+            case IncarnationInput.LeaseRefused(var incarnation) ->
+                    incarnation.equals(state.lastIncarnation()) ? requestAdmission(state.lastIncarnation(), state.cleanedUp()) : Transition.of(state);
+            case IncarnationInput.Reattached _,
+                    IncarnationInput.CleanupCompleted _,
+                    IncarnationInput.Leave _,
+                    IncarnationInput.GuestsShutDown _,
+                    IncarnationInput.CleanupFailed _ ->
+                    Transition.of(state);
+        };
+    }
+
+    private static Transition<IncarnationState, IncarnationCommand> whenServing(
+            Serving state, IncarnationInput input) {
+        return switch (input) {
+            case IncarnationInput.Tick() -> Transition.of(state, new Join(state.lastIncarnation(), false));
+            case IncarnationInput.Admitted(var incarnation) when incarnation.equals(state.lastIncarnation()) ->
+                    Transition.of(state, new HoldLease(incarnation));
+            case IncarnationInput.Admitted(var incarnation) when incarnation.isAfter(state.lastIncarnation()) ->
+                    startCleanup(state.lastIncarnation(), incarnation);
+            case IncarnationInput.Admitted _ -> Transition.of(state);
+            case IncarnationInput.CleanUp(var upTo, var fenced)
+                    when state.lastIncarnation().isAfter(upTo) || (state.lastIncarnation().equals(upTo) && !fenced) ->
+                    Transition.of(state);
+            case IncarnationInput.CleanUp(var upTo, _) -> startCleanup(state.lastIncarnation(), upTo);
+            case IncarnationInput.LeaseRefused(var incarnation) ->
+                    incarnation.equals(state.lastIncarnation()) ? requestAdmission(state.lastIncarnation(), false) : Transition.of(state);
+            case IncarnationInput.Reattached _,
+                    IncarnationInput.CleanupCompleted _,
+                    IncarnationInput.Leave _,
+                    IncarnationInput.GuestsShutDown _,
+                    IncarnationInput.CleanupFailed _ ->
+                    Transition.of(state);
+        };
+    }
+
+    /** Reports nothing and accepts no orders until all instances have been killed. */
+    private static Transition<IncarnationState, IncarnationCommand> whenCleaningUp(
+            CleaningUp state, IncarnationInput input) {
+        return switch (input) {
+            case IncarnationInput.CleanupCompleted() ->
+                    Transition.of(
+                            new Joining(state.upTo(), true),
+                            new Persist(state.upTo(), true),
+                            new Join(state.upTo(), true));
+            case IncarnationInput.CleanupFailed() -> Transition.of(new CleaningUp(state.lastIncarnation(), state.upTo(), false));
+            case IncarnationInput.Tick() when !state.inProgress() -> startCleanup(state.lastIncarnation(), state.upTo());
+            case IncarnationInput.Tick _,
+                    IncarnationInput.Reattached _,
+                    IncarnationInput.Leave _,
+                    IncarnationInput.GuestsShutDown _,
+                    IncarnationInput.Admitted _,
+                    IncarnationInput.CleanUp _,
+                    IncarnationInput.LeaseRefused _ ->
+                    Transition.of(state);
+        };
+    }
+
+    private static Transition<IncarnationState, IncarnationCommand> requestAdmission(Incarnation lastIncarnation, boolean cleanedUp) {
+        return Transition.of(new Joining(lastIncarnation, cleanedUp), new Join(lastIncarnation, cleanedUp));
+    }
+
+    private static Transition<IncarnationState, IncarnationCommand> startCleanup(
+            Incarnation lastIncarnation, Incarnation upTo) {
+        return Transition.of(
+                new CleaningUp(lastIncarnation, upTo, true),
+                new HoldLease(Incarnation.NONE),
+                // Requested only for a server that the cluster log does not know.
+                new KillAllReplicas(upTo, upTo.equals(Incarnation.NONE)));
+    }
+}

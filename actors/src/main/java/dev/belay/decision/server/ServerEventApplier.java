@@ -1,0 +1,172 @@
+package dev.belay.decision.server;
+
+import dev.belay.decision.Evidence;
+import dev.belay.decision.FencingProof;
+import dev.belay.decision.server.ServerEvent.ComponentsChanged;
+import dev.belay.decision.server.ServerEvent.SuspicionCleared;
+import dev.belay.decision.server.ServerEvent.FenceAgentFailed;
+import dev.belay.decision.server.ServerEvent.FencingProved;
+import dev.belay.decision.server.ServerEvent.FencingSuspended;
+import dev.belay.decision.server.ServerEvent.FencingSuspensionEnded;
+import dev.belay.decision.server.ServerEvent.FailureCounted;
+import dev.belay.decision.server.ServerEvent.FailureForgotten;
+import dev.belay.decision.server.ServerEvent.MaintenanceBegan;
+import dev.belay.decision.server.ServerEvent.MaintenanceEnded;
+import dev.belay.decision.server.ServerEvent.MemoryChanged;
+import dev.belay.decision.server.ServerEvent.MemoryReleased;
+import dev.belay.decision.server.ServerEvent.MemoryReserved;
+import dev.belay.decision.server.ServerEvent.FencingProofVoided;
+import dev.belay.decision.server.ServerEvent.QemuReported;
+import dev.belay.decision.server.ServerEvent.QuarantineBegan;
+import dev.belay.decision.server.ServerEvent.QuarantineEnded;
+import dev.belay.decision.server.ServerEvent.ServerAdmitted;
+import dev.belay.decision.server.ServerEvent.ServerSuspected;
+import dev.belay.decision.server.ServerEvent.ServerFenced;
+import dev.belay.decision.server.ServerEvent.LeaseTermsReported;
+import dev.belay.decision.server.ServerState.Suspect;
+import dev.belay.decision.server.ServerState.Fenced;
+import dev.belay.decision.server.ServerState.Fencing;
+import dev.belay.decision.server.ServerState.Registered;
+import dev.belay.decision.server.ServerState.Live;
+import dev.belay.decision.server.ServerState.Maintenance;
+import dev.belay.decision.server.ServerState.Reservation;
+import dev.belay.decision.server.ServerState.Unknown;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.UnaryOperator;
+
+/** How events make a server's state: live and at replay the same, free of rules. */
+public final class ServerEventApplier {
+    public static final ServerState INITIAL_STATE = new Unknown();
+
+    private ServerEventApplier() {}
+
+    /**
+     * Exhaustive over events and free of rules. An event that does not fit means that a stored
+     * history is damaged.
+     */
+    public static ServerState apply(ServerState state, ServerEvent event) {
+        return switch (event) {
+            case ServerAdmitted admitted ->
+                    new Live(
+                            admitted.server(),
+                            Map.of(),
+                            state instanceof Registered registered ? registered.failures() : FailureHistory.NONE,
+                            Optional.empty(),
+                            state instanceof Registered registered ? registered.maintenance() : Optional.empty(),
+                            Optional.empty(),
+                            List.of());
+            case MemoryChanged(_, var memoryMiB) ->
+                    updateLive(state, event, live -> live.with(live.server().withMemory(memoryMiB)));
+            case LeaseTermsReported(_, var terms) ->
+                    updateLive(state, event, live -> live.with(live.server().with(terms)));
+            case QemuReported(_, var qemu) -> updateLive(state, event, live -> live.with(qemu));
+            case ComponentsChanged(_, var components) ->
+                    updateLive(state, event, live -> live.withComponents(components));
+            case ServerEvent.MissingPrerequisitesChanged(_, var missingPrerequisites) ->
+                    updateLive(state, event, live -> live.withMissingPrerequisites(missingPrerequisites));
+            case MemoryReserved(_, var vm, var epoch, var memoryMiB) ->
+                    updateLive(
+                            state,
+                            event,
+                            live -> {
+                                var reservations = new HashMap<>(live.reservations());
+                                reservations.put(vm, new Reservation(epoch, memoryMiB));
+                                return live.with(reservations);
+                            });
+            case MemoryReleased(_, var vm) ->
+                    updateLive(
+                            state,
+                            event,
+                            live -> {
+                                var reservations = new HashMap<>(live.reservations());
+                                reservations.remove(vm);
+                                return live.with(reservations);
+                            });
+            case ServerSuspected(_, _, _, var number, var evidence) ->
+                    new Suspect(expectState(Live.class, state, event), number, evidence);
+            case SuspicionCleared _ -> expectState(Suspect.class, state, event).live();
+            case ServerFenced fenced -> {
+                var live = ServerState.live(state).orElseThrow(() -> corruptHistoryError(state, event));
+                yield new Fencing(
+                        live.server(),
+                        ServerReservations.reservedVms(live),
+                        fenced.evidence(),
+                        Optional.empty(),
+                        live.failures(),
+                        live.maintenance());
+            }
+            case FenceAgentFailed(_, var detail) ->
+                    expectState(Fencing.class, state, event).withAgentFailure(detail);
+            case FencingProved(_, _, var proof) ->
+                    switch (state) {
+                        case Fencing fencing -> toFenced(fencing, proof);
+                        // A later, better proof than the one that was enough.
+                        case Fenced fenced -> toFenced(fenced, proof);
+                        case Live _, Suspect _, Unknown _ -> throw corruptHistoryError(state, event);
+                    };
+            case FencingProofVoided(var at, _, var reason) -> {
+                var fenced = expectState(Fenced.class, state, event);
+                yield new Fencing(
+                        fenced.server(),
+                        List.of(),
+                        List.of(new Evidence(at, fenced.server().name().value(), reason)),
+                        Optional.of(reason),
+                        fenced.failures(),
+                        fenced.maintenance());
+            }
+            case FailureCounted(_, var number) -> {
+                var registered = expectState(Registered.class, state, event);
+                yield registered.with(registered.failures().withFailure(number));
+            }
+            case FailureForgotten(_, var number) -> {
+                var registered = expectState(Registered.class, state, event);
+                yield registered.with(registered.failures().withoutFailure(number));
+            }
+            case QuarantineBegan _ -> {
+                var registered = expectState(Registered.class, state, event);
+                yield registered.with(registered.failures().withQuarantine());
+            }
+            case QuarantineEnded _ -> {
+                var registered = expectState(Registered.class, state, event);
+                yield registered.with(registered.failures().cleared());
+            }
+            case FencingSuspended(_, var vanishedServers, var totalServers) ->
+                    expectState(Live.class, state, event)
+                            .with(Optional.of(new ServerState.FencingSuspension(vanishedServers, totalServers)));
+            case FencingSuspensionEnded _ -> expectState(Live.class, state, event).with(Optional.empty());
+            case MaintenanceBegan(var at, var restartVms) ->
+                    expectState(Registered.class, state, event)
+                            .withMaintenance(Optional.of(new Maintenance(at, restartVms)));
+            case MaintenanceEnded _ ->
+                    expectState(Registered.class, state, event).withMaintenance(Optional.empty());
+        };
+    }
+
+    /** Of one that is live, in doubt or not. */
+    private static ServerState updateLive(
+            ServerState state, ServerEvent event, UnaryOperator<Live> change) {
+        return state instanceof Suspect suspect
+                ? suspect.with(change.apply(suspect.live()))
+                : change.apply(expectState(Live.class, state, event));
+    }
+
+    private static Fenced toFenced(Registered registered, FencingProof proof) {
+        return new Fenced(registered.server(), proof, registered.failures(), registered.maintenance());
+    }
+
+    private static <S extends ServerState> S expectState(
+            Class<S> expected, ServerState state, ServerEvent event) {
+        if (!expected.isInstance(state)) {
+            throw corruptHistoryError(state, event);
+        }
+        return expected.cast(state);
+    }
+
+    private static IllegalStateException corruptHistoryError(ServerState state, ServerEvent event) {
+        return new IllegalStateException(
+                "Stored event " + event + " cannot be applied to state " + state);
+    }
+}

@@ -1,0 +1,407 @@
+package dev.belay.decision.server;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.Evidence;
+import dev.belay.decision.FencingProof;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.server.ServerEvent.FenceAgentFailed;
+import dev.belay.decision.server.ServerEvent.FencingProved;
+import dev.belay.decision.server.ServerEvent.FencingSuspended;
+import dev.belay.decision.server.ServerEvent.ServerFenced;
+import dev.belay.decision.server.ServerState.Suspect;
+import dev.belay.decision.server.ServerState.Fenced;
+import dev.belay.decision.server.ServerState.Fencing;
+import dev.belay.decision.server.ServerState.Registered;
+import dev.belay.decision.server.ServerState.Live;
+import dev.belay.decision.server.ServerState.Server;
+import dev.belay.decision.server.ServerState.Unknown;
+import dev.belay.model.Incarnation;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Pure state machine for one server's lifecycle.
+ *
+ * <pre>
+ *                    +----Heard---- Doubted -------------LeaseWaited--------------+
+ *                    v               ^   |                                        v
+ *  Unknown --Join--> Live --Lost-----+   +--dead--> Fencing --LeaseWaited------> Fenced
+ *                    ^ ^ |                          ^    |    AgentAnswered(off)  |
+ *                    | | +--Lost, dead--------------+    |                        |
+ *                    | +-- Join, cleaned -----------------------------------------+
+ *                    +---- Join, cleaned (Live, Doubted, Fencing too), one incarnation up
+ *  Fenced --Join of the incarnation that an agent saw off--> Fencing
+ * </pre>
+ *
+ * <p>Invariant: a new incarnation starts only after everything that the previous one ran is known
+ * to have stopped.
+ */
+public final class ServerStateMachine {
+    private ServerStateMachine() {}
+
+    /**
+     * @param at wall-clock time, stored with the events but never used in decisions
+     */
+    public static Decision<ServerEvent, ServerAction> decide(
+            ServerName name, ServerState state, Instant at, ServerInput input) {
+        return switch (state) {
+            case Unknown _ -> whenUnknown(name, at, input);
+            case Live s -> whenLive(s, at, input);
+            case Suspect s -> ServerSuspicion.decide(s, at, input);
+            case Fencing s -> whenFencing(s, at, input);
+            case Fenced s -> whenFenced(s, at, input);
+        };
+    }
+
+    private static Decision<ServerEvent, ServerAction> whenUnknown(
+            ServerName name, Instant at, ServerInput input) {
+        return switch (input) {
+            // A node that is new to the cluster log may have leftover instances, so it must clean
+            // up first.
+            case ServerInput.Join join
+                    when !join.cleanedUp() || !join.lastIncarnation().equals(Incarnation.NONE) ->
+                    actionOnly(new ServerAction.RequestCleanup(name, Incarnation.NONE, true));
+            case ServerInput.Join join -> ServerAdmission.admitNewServer(at, name, join);
+            case ServerInput.Lost _ -> ignored("never admitted");
+            case ServerInput.Responded _ -> ignored("never admitted");
+            case ServerInput.SignedOff _ -> ignored("never admitted");
+            case ServerInput.LeaseExpired _ -> ignored("never admitted");
+            case ServerInput.FenceAgentFinished _ -> ignored("never admitted");
+            case ServerInput.Reserve reserve ->
+                    ServerReservations.refuse(reserve, name, "never admitted to the cluster");
+            case ServerInput.Release _ -> ignored("never admitted");
+            case ServerInput.QueryIncarnationStatus _ -> ignored("never admitted");
+            case ServerInput.ComponentsReported _ -> ignored("never admitted");
+            case ServerInput.MissingPrerequisitesReported _ -> ignored("never admitted");
+            case ServerInput.FailureExpired _ -> ignored("never admitted");
+            case ServerInput.CooledDown _ -> ignored("never admitted");
+            case ServerInput.Request _ ->
+                    new Rejected<>(
+                            Reason.NOT_FOUND,
+                            "Server '%s' was never admitted to the cluster".formatted(name));
+        };
+    }
+
+    private static Decision<ServerEvent, ServerAction> whenLive(
+            Live state, Instant at, ServerInput input) {
+        var server = state.server();
+        return switch (input) {
+            // A delayed join from the previous boot may have been granted this incarnation. It is
+            // valid only for that boot, so no process accepts it and it is replaced.
+            case ServerInput.Join join
+                    when join.lastIncarnation().equals(server.incarnation())
+                            && join.bootId().equals(server.bootId())
+                            && !join.cleanedUp() ->
+                    ServerAdmission.readmit(state, at, join);
+            case ServerInput.Join join ->
+                    ServerAdmission.admitNextIncarnation(at, state, join, ServerReservations.reservedVms(state));
+            case ServerInput.Lost lost when !lost.incarnation().equals(server.incarnation()) ->
+                    ignored("not about the current incarnation " + server.incarnation());
+            // The server may return before its lease expires, and failover has to wait anyway.
+            case ServerInput.Lost lost when !lost.armed() ->
+                    ignored("not fenced because automatic failover is disarmed");
+            case ServerInput.Lost lost when ServerDamping.isMassFailure(lost) ->
+                    state.fencingSuspension().isPresent()
+                            ? ignored("fencing is already suspended")
+                            : accepted(new FencingSuspended(at, lost.vanishedServers(), lost.totalServers()));
+            case ServerInput.Lost lost when lost.fencingFutile() ->
+                    ignored("the server only runs unreachable lockstep pairs");
+            case ServerInput.Lost lost when lost.mode() == ServerInput.FencingMode.AT_ONCE ->
+                    startFencing(state, at, lost.evidence());
+            case ServerInput.Lost lost -> ServerSuspicion.begin(state, at, lost);
+            case ServerInput.Responded _ -> ignored("live");
+            case ServerInput.SignedOff signOff -> onSignedOff(state, at, signOff);
+            case ServerInput.LeaseExpired _ -> ignored("not being fenced");
+            case ServerInput.FenceAgentFinished _ -> ignored("not being fenced");
+            case ServerInput.Reserve reserve -> ServerReservations.reserve(state, at, reserve);
+            case ServerInput.Release release -> ServerReservations.release(state, at, release);
+            case ServerInput.QueryIncarnationStatus query -> replyWithStatus(server, at, query, Optional.empty());
+            case ServerInput.ComponentsReported report -> onComponentsReported(state, at, report);
+            case ServerInput.MissingPrerequisitesReported report -> onPrerequisitesReported(state, at, report);
+            case ServerInput.FailureExpired(var failureNumber) -> ServerDamping.onFailureExpired(state, at, failureNumber);
+            case ServerInput.CooledDown(var incarnation) ->
+                    ServerDamping.onCooledDown(state, at, incarnation);
+            case ServerInput.EndQuarantine _ -> ServerDamping.releaseFromQuarantine(state, at);
+            case ServerInput.MaintenanceRequest request -> ServerDamping.onMaintenanceRequest(state, at, request);
+            case ServerInput.ConfirmOff confirmation ->
+                    ServerDamping.onConfirmOff(
+                            state, confirmation, () -> startFencing(state, at, ServerDamping.operatorEvidence(at, server)));
+        };
+    }
+
+    static Decision<ServerEvent, ServerAction> onComponentsReported(
+            Live state, Instant at, ServerInput.ComponentsReported report) {
+        if (!report.incarnation().equals(state.server().incarnation())) {
+            return ignored("not about the current incarnation " + state.server().incarnation());
+        }
+        return report.components().equals(state.components())
+                ? ignored("already known")
+                : accepted(new ServerEvent.ComponentsChanged(at, report.components()));
+    }
+
+    static Decision<ServerEvent, ServerAction> onPrerequisitesReported(
+            Live state, Instant at, ServerInput.MissingPrerequisitesReported report) {
+        if (!report.incarnation().equals(state.server().incarnation())) {
+            return ignored("not about the current incarnation " + state.server().incarnation());
+        }
+        return report.missingPrerequisites().equals(state.missingPrerequisites())
+                ? ignored("already known")
+                : accepted(new ServerEvent.MissingPrerequisitesChanged(at, report.missingPrerequisites()));
+    }
+
+    static Accepted<ServerEvent, ServerAction> startFencing(Live state, Instant at, List<Evidence> evidence) {
+        var server = state.server();
+        var events = new ArrayList<ServerEvent>();
+        var actions = new ArrayList<ServerAction>();
+        events.add(new ServerFenced(at, server.name(), server.incarnation(), evidence));
+        actions.add(ServerAction.AwaitLeaseExpiry.of(server, ServerAction.AwaitLeaseExpiry.FENCED));
+        addFenceAgentCall(actions, state, ServerReservations.reservedVms(state));
+        addLostNotifications(actions, server, ServerReservations.reservedVms(state), evidence);
+        // Outages are expected in maintenance mode and do not count toward quarantine.
+        if (state.maintenance().isEmpty()) {
+            ServerDamping.recordFailure(state.failures(), at, events, actions);
+        }
+        return new Accepted<>(events, actions);
+    }
+
+    /** A clean shutdown has stopped all VMs, so it is not a failure and needs no lease wait. */
+    static Decision<ServerEvent, ServerAction> onSignedOff(
+            Live state, Instant at, ServerInput.SignedOff signOff) {
+        var server = state.server();
+        if (!signOff.incarnation().equals(server.incarnation())) {
+            return ignored("not about the current incarnation " + server.incarnation());
+        }
+        var completion = completeFencing(server, ServerReservations.reservedVms(state), at, shutdownProof(at));
+        var events = new ArrayList<ServerEvent>();
+        events.add(new ServerFenced(at, server.name(), server.incarnation(), List.of()));
+        events.addAll(completion.events());
+        return new Accepted<>(events, completion.actions());
+    }
+
+    private static FencingProof shutdownProof(Instant at) {
+        return new FencingProof(FencingProof.Kind.CLEANED, "the server stopped all its VMs and shut down", at);
+    }
+
+    /**
+     * Skips the fence agent for an evacuated server in maintenance mode: no VM is waiting for it,
+     * and the operator does not want it powered off.
+     */
+    private static void addFenceAgentCall(List<ServerAction> actions, Registered state, List<VmName> vms) {
+        if (state.maintenance().isEmpty() || !vms.isEmpty()) {
+            actions.add(
+                    new ServerAction.CallFenceAgent(state.server().name(), state.server().incarnation()));
+        }
+    }
+
+    private static Decision<ServerEvent, ServerAction> whenFencing(
+            Fencing state, Instant at, ServerInput input) {
+        var server = state.server();
+        return switch (input) {
+            case ServerInput.Join join -> ServerAdmission.admitNextIncarnation(at, state, join, state.vms());
+            case ServerInput.Lost _ -> ignored("already being fenced");
+            case ServerInput.Responded _ -> ignored("already being fenced");
+            case ServerInput.SignedOff(var incarnation)
+                    when incarnation.equals(server.incarnation()) ->
+                    completeFencing(server, state.vms(), at, shutdownProof(at));
+            case ServerInput.SignedOff _ -> ignored("refers to a different fencing operation");
+            case ServerInput.LeaseExpired(var incarnation, var suspicionId, var detail, _)
+                    when incarnation.equals(server.incarnation())
+                            && suspicionId == ServerAction.AwaitLeaseExpiry.FENCED ->
+                    completeFencing(
+                            server,
+                            state.vms(),
+                            at,
+                            new FencingProof(
+                                    FencingProof.Kind.LEASE,
+                                    detail + state.agentFailure().map(": "::concat).orElse(""),
+                                    at));
+            case ServerInput.LeaseExpired _ -> ignored("refers to a different fencing operation");
+            case ServerInput.FenceAgentFinished result
+                    when !result.incarnation().equals(server.incarnation()) ->
+                    ignored("refers to a different fencing operation");
+            case ServerInput.FenceAgentFinished(_, var poweredOff, var detail)
+                    when poweredOff && state.agentFailure().isEmpty() ->
+                    completeFencing(server, state.vms(), at, new FencingProof(FencingProof.Kind.AGENT, detail, at));
+            case ServerInput.FenceAgentFinished(_, _, var detail) ->
+                    state.agentFailure().isPresent()
+                            ? ignored("fence agent failure already recorded")
+                            : accepted(new FenceAgentFailed(at, detail));
+            case ServerInput.Reserve reserve ->
+                    ServerReservations.refuse(reserve, server.name(), "being fenced");
+            case ServerInput.Release _ -> ignored("reservations end with the incarnation");
+            case ServerInput.ComponentsReported _ -> ignored("already down");
+            case ServerInput.MissingPrerequisitesReported _ -> ignored("already down");
+            case ServerInput.QueryIncarnationStatus query ->
+                    replyWithStatus(
+                            server,
+                            at,
+                            query,
+                            Optional.of(
+                                    new VmInput.ServerLost(
+                                            server.name(), server.incarnation(), state.evidence())));
+            case ServerInput.FailureExpired(var failureNumber) -> ServerDamping.onFailureExpired(state, at, failureNumber);
+            case ServerInput.CooledDown _ -> ignored("already down");
+            case ServerInput.EndQuarantine _ -> ServerDamping.releaseFromQuarantine(state, at);
+            case ServerInput.MaintenanceRequest request -> ServerDamping.onMaintenanceRequest(state, at, request);
+            case ServerInput.ConfirmOff confirmation ->
+                    ServerDamping.onConfirmOff(state, confirmation, () -> ignored("already being fenced"));
+        };
+    }
+
+    private static Decision<ServerEvent, ServerAction> whenFenced(
+            Fenced state, Instant at, ServerInput input) {
+        var server = state.server();
+        return switch (input) {
+            case ServerInput.Join join when contradictsProof(state, join) -> voidProof(state, at);
+            case ServerInput.Join join -> ServerAdmission.admitNextIncarnation(at, state, join, List.of());
+            case ServerInput.Lost _ -> ignored("already fenced");
+            case ServerInput.Responded _ -> ignored("already fenced");
+            case ServerInput.SignedOff _ -> ignored("already fenced");
+            case ServerInput.LeaseExpired _ -> ignored("fencing already confirmed");
+            // Stronger than lease expiry, which proves nothing about an instance in lockstep.
+            case ServerInput.FenceAgentFinished(var incarnation, var poweredOff, var detail)
+                    when poweredOff
+                            && incarnation.equals(server.incarnation())
+                            && state.proof().kind() == FencingProof.Kind.LEASE ->
+                    accepted(
+                            new FencingProved(
+                                    at, incarnation, new FencingProof(FencingProof.Kind.AGENT, detail, at)));
+            case ServerInput.FenceAgentFinished _ -> ignored("fencing already confirmed");
+            case ServerInput.Reserve reserve ->
+                    ServerReservations.refuse(
+                            reserve, server.name(), "fenced and has not rejoined");
+            case ServerInput.Release _ -> ignored("reservations ended with the incarnation");
+            case ServerInput.ComponentsReported _ -> ignored("already down");
+            case ServerInput.MissingPrerequisitesReported _ -> ignored("already down");
+            case ServerInput.QueryIncarnationStatus query ->
+                    replyWithStatus(
+                            server,
+                            at,
+                            query,
+                            Optional.of(
+                                    new VmInput.FenceProved(
+                                            server.name(), server.incarnation(), state.proof())));
+            case ServerInput.FailureExpired(var failureNumber) -> ServerDamping.onFailureExpired(state, at, failureNumber);
+            case ServerInput.CooledDown _ -> ignored("already down");
+            case ServerInput.EndQuarantine _ -> ServerDamping.releaseFromQuarantine(state, at);
+            case ServerInput.MaintenanceRequest request -> ServerDamping.onMaintenanceRequest(state, at, request);
+            case ServerInput.ConfirmOff confirmation ->
+                    ServerDamping.onConfirmOff(
+                            state,
+                            confirmation,
+                            () ->
+                                    state.proof().kind() == FencingProof.Kind.LEASE
+                                            ? accepted(
+                                                    new FencingProved(
+                                                            at,
+                                                            server.incarnation(),
+                                                            ServerDamping.operatorProof(at)))
+                                            : ignored("fencing already confirmed"));
+        };
+    }
+
+    /**
+     * Whether a server that a fence agent or an operator confirmed as off has sent a message
+     * (safety.md 15). A long-delayed message looks the same, but only costs a lease wait, and only
+     * for VMs that have not restarted yet.
+     */
+    private static boolean contradictsProof(Fenced state, ServerInput.Join join) {
+        boolean wasConfirmedOff =
+                state.proof().kind() == FencingProof.Kind.AGENT || state.proof().kind() == FencingProof.Kind.PERSON;
+        return wasConfirmedOff
+                && join.lastIncarnation().equals(state.server().incarnation())
+                && join.bootId().equals(state.server().bootId())
+                && !join.cleanedUp();
+    }
+
+    private static Decision<ServerEvent, ServerAction> voidProof(Fenced state, Instant at) {
+        var server = state.server();
+        return accepted(
+                new ServerEvent.FencingProofVoided(
+                        at,
+                        server.incarnation(),
+                        state.proof().kind() == FencingProof.Kind.PERSON
+                                ? "the server responded after an operator had confirmed it was off"
+                                : "the server responded after its fence agent had confirmed it was off, so the agent is not trusted"),
+                ServerAction.AwaitLeaseExpiry.of(server, ServerAction.AwaitLeaseExpiry.FENCED),
+                new ServerAction.RequestCleanup(server.name(), server.incarnation(), true));
+    }
+
+    private static Accepted<ServerEvent, ServerAction> completeFencing(
+            Server server, List<VmName> vms, Instant at, FencingProof proof) {
+        var actions = new ArrayList<ServerAction>();
+        ServerAdmission.addProofNotifications(actions, server, vms, proof);
+        return new Accepted<>(List.of(new FencingProved(at, server.incarnation(), proof)), actions);
+    }
+
+    /**
+     * @param status the report on the latest incarnation; empty while it is live
+     */
+    static Decision<ServerEvent, ServerAction> replyWithStatus(
+            Server server, Instant at, ServerInput.QueryIncarnationStatus query, Optional<VmInput> status) {
+        if (server.incarnation().isAfter(query.incarnation())) {
+            // A newer incarnation implies that the older one was confirmed stopped.
+            var proof = new FencingProof(FencingProof.Kind.CLEANED, "the server has a newer incarnation", at);
+            return actionOnly(
+                    new ServerAction.NotifyVm(
+                            query.vm(),
+                            new VmInput.FenceProved(server.name(), query.incarnation(), proof)));
+        }
+        return status.isEmpty()
+                ? ignored("live")
+                : actionOnly(new ServerAction.NotifyVm(query.vm(), status.get()));
+    }
+
+    private static void addLostNotifications(
+            List<ServerAction> actions, Server server, List<VmName> vms, List<Evidence> evidence) {
+        for (var vm : vms) {
+            actions.add(
+                    new ServerAction.NotifyVm(
+                            vm,
+                            new VmInput.ServerLost(server.name(), server.incarnation(), evidence)));
+        }
+    }
+
+    /** The actions to resend after a restart, derived from the state alone. */
+    public static List<ServerAction> pendingActions(ServerState state) {
+        return switch (state) {
+            case Unknown _ -> List.of();
+            case Live s -> ServerDamping.pendingTimers(s);
+            case Suspect s -> {
+                var actions = new ArrayList<>(ServerDamping.pendingTimers(s));
+                actions.add(ServerAction.AwaitLeaseExpiry.of(s.server(), s.suspicionId()));
+                yield actions;
+            }
+            case Fenced s -> ServerDamping.pendingTimers(s);
+            case Fencing s -> {
+                var actions = new ArrayList<>(ServerDamping.pendingTimers(s));
+                // Do not call the agent again. It may already have powered the server off while
+                // there was no quorum to record that, and the server may now be back.
+                actions.add(ServerAction.AwaitLeaseExpiry.of(s.server(), ServerAction.AwaitLeaseExpiry.FENCED));
+                addLostNotifications(actions, s.server(), s.vms(), s.evidence());
+                yield actions;
+            }
+        };
+    }
+
+    private static Decision<ServerEvent, ServerAction> accepted(
+            ServerEvent event, ServerAction... actions) {
+        return new Accepted<>(List.of(event), List.of(actions));
+    }
+
+    private static Decision<ServerEvent, ServerAction> actionOnly(ServerAction action) {
+        return new Accepted<>(List.of(), List.of(action));
+    }
+
+    private static Decision<ServerEvent, ServerAction> ignored(String reason) {
+        return new Ignored<>(reason);
+    }
+}

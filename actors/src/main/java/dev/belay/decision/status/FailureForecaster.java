@@ -1,0 +1,322 @@
+package dev.belay.decision.status;
+
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.server.ServerAction;
+import dev.belay.decision.server.ServerEvent;
+import dev.belay.decision.server.ServerEventApplier;
+import dev.belay.decision.server.ServerInput;
+import dev.belay.decision.server.ServerStateMachine;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.status.VmForecast.Outcome;
+import dev.belay.decision.vm.fit.UnreachablePairs;
+import dev.belay.decision.vm.fit.StartOrder;
+import dev.belay.decision.vm.life.VmDecisionContext;
+import dev.belay.decision.vm.life.VmStateMachine;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmEventHandler;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.GoingSolo;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Pairing;
+import dev.belay.decision.vm.state.VmState.Placing;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Starting;
+import dev.belay.decision.vm.words.VmExplanation;
+import dev.belay.model.Incarnation;
+import dev.belay.model.ProtectionLevel;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * What would be decided if a node died now: by the decisions themselves, whose events go to a copy
+ * of the states, and whose actions are dropped. What servers would answer is taken to be yes.
+ */
+public final class FailureForecaster {
+    private static final Comparator<Present> PLACEMENT_ORDER =
+            Comparator.comparingInt((Present vm) -> -vm.vm().spec().priority())
+                    .thenComparing(vm -> vm.vm().spec().name().value());
+
+    private final ObservedNode node;
+    private final ObservedCluster cluster;
+    private final Instant at;
+    private final Map<VmName, List<VmInput>> notificationsByVm = new HashMap<>();
+    private final Optional<Long> longestRestartMs;
+    private final Optional<Long> longestTakeoverMs;
+
+    /** The cluster without the node, and without the room that VMs have taken by then. */
+    private ClusterView simulatedView;
+
+    private FailureForecaster(ObservedNode node, ObservedCluster cluster, Instant at) {
+        this.node = node;
+        this.cluster = cluster;
+        this.at = at;
+        simulatedView = cluster.view();
+        longestRestartMs = longestFailoverMs(cluster, false);
+        longestTakeoverMs = longestFailoverMs(cluster, true);
+    }
+
+    /**
+     * The forecast for a node of the cluster.
+     *
+     * @param at wall time, which is never computed with
+     */
+    public static Forecast forecast(ObservedNode node, ObservedCluster cluster, Instant at) {
+        var quorum = cluster.view().votes();
+        if (node.status().isLost()) {
+            return Forecast.alreadyDown(node.name(), node.explanation());
+        }
+        var quorumWarning = quorum.quorumLossWarning(node.name());
+        if (quorumWarning.isPresent()) {
+            return Forecast.quorumLost(node.name(), quorumWarning.get(), pausedVmForecasts(cluster));
+        }
+        return Forecast.of(node.name(), new FailureForecaster(node, cluster, at).forecastAffectedVms());
+    }
+
+    private static List<VmForecast> pausedVmForecasts(ObservedCluster cluster) {
+        return cluster.vms().stream()
+                .filter(vm -> vm.vm().shouldRun())
+                .map(vm ->
+                        new VmForecast(
+                                vm.vm().spec().name(),
+                                Outcome.STANDS_STILL,
+                                Optional.empty(),
+                                Optional.empty(),
+                                Optional.empty(),
+                                "Paused until quorum is restored."))
+                .toList();
+    }
+
+    private List<VmForecast> forecastAffectedVms() {
+        simulateServerFailure();
+        return cluster.vms().stream()
+                .filter(vm -> vm.vm().shouldRun() && isAffected(vm))
+                .sorted(PLACEMENT_ORDER)
+                .map(this::forecastVm)
+                .toList();
+    }
+
+    private boolean isAffected(Present vm) {
+        return isOnFailedNode(RunRights.current(vm)) || isOnFailedNode(RunRights.secondary(vm));
+    }
+
+    private boolean isOnFailedNode(Optional<RunRight> runRight) {
+        return runRight.filter(replica -> replica.server().equals(node.name())).isPresent();
+    }
+
+    /** What its entity would decide about the server, and tell VMs. */
+    private void simulateServerFailure() {
+        var state = node.state();
+        var incarnation =
+                state instanceof ServerState.Registered registered
+                        ? registered.server().incarnation()
+                        : Incarnation.NONE;
+        var lostInput = lostInput(incarnation);
+        for (var serverInput :
+                List.of(
+                        lostInput,
+                        new ServerInput.LeaseExpired(
+                                incarnation, lostInput.suspicionId(), "", Optional.of(lostInput)),
+                        new ServerInput.LeaseExpired(
+                                incarnation,
+                                ServerAction.AwaitLeaseExpiry.FENCED,
+                                "lease expired",
+                                Optional.empty()))) {
+            if (ServerStateMachine.decide(node.name(), state, at, serverInput)
+                    instanceof Accepted<ServerEvent, ServerAction>(var events, var actions)) {
+                for (var event : events) {
+                    state = ServerEventApplier.apply(state, event);
+                }
+                for (var action : actions) {
+                    if (action instanceof ServerAction.NotifyVm(var vm, var input)) {
+                        notificationsByVm.computeIfAbsent(vm, _ -> new ArrayList<>()).add(input);
+                    }
+                }
+            }
+        }
+        simulatedView = viewAfterFailure(state);
+    }
+
+    private ServerInput.Lost lostInput(Incarnation incarnation) {
+        var otherServers =
+                cluster.view().servers().stream()
+                        .filter(server -> server.live() && !server.name().equals(node.name()))
+                        .toList();
+        long responding = otherServers.stream().filter(ServerView::acceptsWork).count();
+        int vanished = 1 + otherServers.size() - (int) responding;
+        return new ServerInput.Lost(
+                incarnation,
+                List.of(),
+                vanished,
+                vanished + (int) responding,
+                cluster.view().disarmPeriod().isEmpty(),
+                isFencingFutile(),
+                ServerInput.FencingMode.AFTER_LEASE_EXPIRY,
+                1);
+    }
+
+    private boolean isFencingFutile() {
+        var states = new HashMap<VmName, VmState>();
+        cluster.vms().forEach(vm -> states.put(vm.vm().spec().name(), vm));
+        return ServerState.live(node.state())
+                .filter(live ->
+                        UnreachablePairs.hostsOnlyUnreachablePairs(
+                                live,
+                                vm -> states.getOrDefault(vm, VmEventHandler.INITIAL_STATE),
+                                member -> !isResponding(member)))
+                .isPresent();
+    }
+
+    private boolean isResponding(RunRight member) {
+        return cluster.view().server(member.server()).filter(ServerView::acceptsWork).isPresent();
+    }
+
+    private ClusterView viewAfterFailure(ServerState state) {
+        boolean isFenced = ServerState.live(state).isEmpty();
+        return cluster.view()
+                .server(node.name())
+                .map(server ->
+                        cluster.view()
+                                .with(
+                                        server.withLive(!isFenced)
+                                                .withReachable(false)
+                                                .withFencingSuspended(
+                                                        state instanceof ServerState.Live live
+                                                                && live.fencingSuspension().isPresent())
+                                                .withFreeMiB(0)))
+                .orElse(cluster.view())
+                .with(Map.<VmName, ClusterView.Shortage>of())
+                .with(cluster.view().votes().withResponding(node.name(), false));
+    }
+
+    private VmForecast forecastVm(Present vm) {
+        var name = vm.vm().spec().name();
+        VmState next = vm;
+        // The other half notices first.
+        if (vm instanceof Lockstep pair) {
+            var failedMember = isOnFailedNode(Optional.of(pair.primary())) ? pair.primary() : pair.secondary();
+            var survivor = failedMember.equals(pair.primary()) ? pair.secondary() : pair.primary();
+            if (isResponding(survivor)) {
+                next = step(next, new VmInput.PeerLost(survivor, failedMember, "its server is down"));
+            }
+        }
+        for (var input : notificationsByVm.getOrDefault(name, List.of())) {
+            next = step(next, input);
+        }
+        boolean waitsForDependencies =
+                next instanceof VmState.Waiting
+                        && !StartOrder.pendingDependencies(vm.vm().spec(), simulatedView).isEmpty();
+        if (waitsForDependencies) {
+            next = step(next, new VmInput.PriorityWaitElapsed(vm.vm().epoch()));
+        }
+        boolean restarts = next instanceof Placing;
+        next = simulateServerReplies(next);
+        var finalServer =
+                RunRights.current(next)
+                        .map(RunRight::server)
+                        .filter(server -> !server.equals(node.name()));
+        var outcome =
+                finalServer.isEmpty()
+                        ? Outcome.STAYS_DOWN
+                        : restarts
+                                ? Outcome.BOOTS
+                                : isOnFailedNode(RunRights.current(vm)) ? Outcome.TAKEN_OVER : Outcome.RUNS_ON;
+        return new VmForecast(
+                name,
+                outcome,
+                finalServer,
+                next instanceof Pairing pairing
+                        ? Optional.of(pairing.candidate())
+                        : Optional.empty(),
+                expectedRecoveryMs(outcome)
+                        .map(millis -> millis + (waitsForDependencies ? StartOrder.BOOT_TIME.toMillis() : 0)),
+                VmExplanation.of(next, simulatedView) + remarks(vm.vm().spec(), finalServer, restarts && waitsForDependencies));
+    }
+
+    private String remarks(VmSpec spec, Optional<ServerName> finalServer, boolean waitsForDependencies) {
+        return (waitsForDependencies ? " It first waits for the VMs that start before it." : "")
+                + (finalServer.filter(server -> simulatedView.antiAffinityConflicts(spec, server) > 0).isPresent()
+                        ? " It shares that server with a VM that it should stay apart from, until you run belay spread."
+                        : "");
+    }
+
+    /** The VM's state once servers have done what they were told. */
+    private VmState simulateServerReplies(VmState state) {
+        var next = state;
+        if (next instanceof Placing placing) {
+            var target = simulatedView.server(placing.candidate()).orElseThrow();
+            next =
+                    step(
+                            next,
+                            new VmInput.Reserved(
+                                    target.name(),
+                                    target.incarnation(),
+                                    placing.vm().epoch().next()));
+            simulatedView =
+                    simulatedView.with(target.withFreeMemory(target.freeMiB() - placing.vm().spec().memoryMiB()))
+                            .withBooting(placing.vm().spec().name(), target.name());
+        }
+        if (next instanceof Starting starting) {
+            next = step(next, new VmInput.ReplicaStarted(starting.runRight(), "", List.of()));
+        }
+        if (next instanceof GoingSolo solo) {
+            simulatedView = simulatedView.withMigrated(solo.winner().vm(), solo.winner().server());
+            next = step(next, new VmInput.SoloDone(solo.winner(), solo.loser(), List.of()));
+        }
+        // One that has just lost its second copy pauses before it looks for another.
+        return next instanceof Running running && running.vm().needsSecondServer()
+                ? step(next, new VmInput.BackOffElapsed(running.vm().epoch()))
+                : next;
+    }
+
+    private VmState step(VmState state, VmInput input) {
+        var next = state;
+        if (VmStateMachine.decide(state, new VmDecisionContext(at, "what if", simulatedView), input)
+                instanceof Accepted<VmEvent, ?>(var events, var _)) {
+            for (var event : events) {
+                next = VmEventHandler.apply(next, event);
+            }
+        }
+        return next;
+    }
+
+    private Optional<Long> expectedRecoveryMs(Outcome outcome) {
+        return switch (outcome) {
+            case BOOTS -> longestRestartMs;
+            case TAKEN_OVER -> longestTakeoverMs;
+            case RUNS_ON, STAYS_DOWN, STANDS_STILL -> Optional.empty();
+        };
+    }
+
+    /**
+     * The longest that a failover to another server has taken in this cluster, in milliseconds.
+     *
+     * @param forLockstepVms of VMs that run on two servers; otherwise of the others
+     */
+    private static Optional<Long> longestFailoverMs(ObservedCluster cluster, boolean forLockstepVms) {
+        return cluster.vms().stream()
+                .map(Present::vm)
+                .filter(vm -> (vm.spec().level() == ProtectionLevel.SYSTEM) == forLockstepVms)
+                .flatMap(vm -> vm.reports().stream())
+                .filter(report ->
+                        !report.isPlanned()
+                                && report.to().filter(to -> !to.equals(report.from())).isPresent())
+                .flatMap(report -> report.duration().stream())
+                .max(Comparator.naturalOrder())
+                .map(Duration::toMillis);
+    }
+}

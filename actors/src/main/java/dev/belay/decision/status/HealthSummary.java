@@ -1,0 +1,111 @@
+package dev.belay.decision.status;
+
+import dev.belay.model.WireName;
+import dev.belay.decision.Component.Health;
+import dev.belay.model.VmName;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The answer to: is everything all right?
+ *
+ * @param health HEALTHY: all runs, all is protected, and nobody has to do anything. DEGRADED: all
+ *     runs. FAILED: some VM is down. UNKNOWN: the node that answers may be cut off
+ * @param summary the same for people
+ * @param scope what was looked at: so many VMs on so many servers
+ * @param needsAttention whether somebody has to do something
+ */
+public record HealthSummary(
+        Health health, @WireName("sentence") String summary, String scope, @WireName("act") boolean needsAttention, List<Concern> concerns) {
+    public HealthSummary {
+        concerns = List.copyOf(concerns);
+    }
+
+    public static HealthSummary of(ObservedCluster cluster) {
+        return of(cluster, cluster.conditions());
+    }
+
+    /** The same for those who know already how each VM is. */
+    public static HealthSummary of(ObservedCluster cluster, Map<VmName, VmCondition> conditions) {
+        var concerns = Concerns.of(cluster, conditions);
+        var downVms =
+                conditions.entrySet().stream()
+                        .filter(vm -> vm.getValue().isDown())
+                        .map(Map.Entry::getKey)
+                        .toList();
+        long activeCount = conditions.values().stream().filter(VmCondition::isWanted).count();
+        var stoppingVms =
+                conditions.keySet().stream()
+                        .filter(vm -> conditions.get(vm) == VmCondition.STOPPING)
+                        .toList();
+        long unprotectedCount =
+                conditions.values().stream()
+                        .filter(vm -> vm.isUp() && vm != VmCondition.PROTECTED)
+                        .count();
+        long problemCount = concerns.stream().filter(Concern::needsAttention).count();
+        var drill =
+                cluster.notices().stream()
+                        .filter(notice -> notice.kind() == Concern.Kind.DRILL)
+                        .findFirst();
+        return new HealthSummary(
+                overallHealth(cluster, downVms, unprotectedCount + stoppingVms.size() + drill.stream().count(), problemCount),
+                !cluster.isCurrent()
+                        ? "This node may be isolated and is showing the last known state"
+                        : downVms.isEmpty()
+                                ? drill.map(Concern::title)
+                                        .orElseGet(() -> describeRunningVms(activeCount, unprotectedCount, problemCount, stoppingVms))
+                                : describeDownVms(downVms, conditions.values()),
+                describeScope(cluster, activeCount + stoppingVms.size()),
+                problemCount > 0,
+                concerns);
+    }
+
+    private static Health overallHealth(ObservedCluster cluster, List<VmName> downVms, long degradedCount, long problemCount) {
+        if (!cluster.isCurrent()) {
+            return Health.UNKNOWN;
+        }
+        if (!downVms.isEmpty()) {
+            return Health.FAILED;
+        }
+        return degradedCount > 0 || problemCount > 0 ? Health.DEGRADED : Health.HEALTHY;
+    }
+
+    private static String describeDownVms(List<VmName> downVms, Collection<VmCondition> conditions) {
+        var downConditions = conditions.stream().filter(VmCondition::isDown).distinct().toList();
+        return "%s %s %s"
+                .formatted(
+                        Phrases.list(downVms),
+                        Phrases.isOrAre(downVms),
+                        VmConcerns.describe(downConditions.size() == 1 ? downConditions.getFirst() : VmCondition.DOWN));
+    }
+
+    private static String describeRunningVms(long activeCount, long unprotectedCount, long problemCount, List<VmName> stoppingVms) {
+        if (!stoppingVms.isEmpty() && unprotectedCount == 0) {
+            return "%s %s shutting down".formatted(Phrases.list(stoppingVms), Phrases.isOrAre(stoppingVms));
+        }
+        if (activeCount == 0) {
+            return "No VMs are set to run";
+        }
+        if (unprotectedCount > 0) {
+            return unprotectedCount == activeCount
+                    ? "All VMs are running, but none is protected"
+                    : "All VMs are running, but %s %s not protected"
+                            .formatted(Phrases.count(unprotectedCount, "VM"), unprotectedCount == 1 ? "is" : "are");
+        }
+        return problemCount == 0
+                ? "All VMs are running and protected"
+                : "All VMs are running and protected, but %s attention"
+                        .formatted(problemCount == 1 ? "1 problem needs" : problemCount + " problems need");
+    }
+
+    private static String describeScope(ObservedCluster cluster, long activeCount) {
+        long servers = cluster.nodes().stream().filter(ObservedNode::isServer).count();
+        long stoppedCount = cluster.vms().size() - activeCount;
+        return "%s, %s%s"
+                .formatted(
+                        Phrases.count(activeCount, "VM"),
+                        Phrases.count(servers, "server"),
+                        stoppedCount == 0 ? "" : ", plus " + Phrases.count(stoppedCount, "stopped VM"));
+    }
+}

@@ -1,0 +1,69 @@
+package dev.belay.decision.status;
+
+import dev.belay.model.ServerName;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The validity period of a token or certificate. Its end is announced in its last quarter, at most
+ * two weeks ahead.
+ */
+public record ValidityPeriod(Instant start, Instant end) {
+    public static final String CERTIFICATE_ID_PREFIX = "certificate/";
+
+    private static final Duration WARNING_PERIOD = Duration.ofDays(14);
+
+    /** A token for a day at most is meant to expire. */
+    private static final Duration MAX_SHORT_LIVED_VALIDITY = Duration.ofDays(1);
+
+    public Optional<Concern> tokenConcern(String name, Instant now) {
+        boolean needsAttention = end.isAfter(start.plus(MAX_SHORT_LIVED_VALIDITY)) && now.isBefore(end.plus(WARNING_PERIOD));
+        return concern(
+                "token/" + name,
+                "API token " + name,
+                needsAttention,
+                now,
+                "The token is not valid after %s.".formatted(displayedEnd()),
+                "If you still need it, create a replacement with belay token create. Then run: belay token remove "
+                        + name);
+    }
+
+    public Optional<Concern> certificateConcern(ServerName node, String remedy, Instant now) {
+        return concern(
+                CERTIFICATE_ID_PREFIX + node,
+                "The TLS certificate of " + node,
+                true,
+                now,
+                "Browsers and API clients reject the certificate after %s.".formatted(displayedEnd()),
+                remedy);
+    }
+
+    private Instant displayedEnd() {
+        return end.truncatedTo(ChronoUnit.SECONDS);
+    }
+
+    private Optional<Concern> concern(
+            String id, String subject, boolean needsAttention, Instant now, String explanation, String remedy) {
+        var warningStart =
+                end.minus(
+                        Collections.min(
+                                List.of(WARNING_PERIOD, Duration.between(start, end).dividedBy(4))));
+        return now.isBefore(warningStart)
+                ? Optional.empty()
+                : Optional.of(
+                        new Concern(
+                                id,
+                                Concern.Kind.ACCESS,
+                                needsAttention ? Concern.Urgency.SOON : Concern.Urgency.NONE,
+                                Optional.of(warningStart),
+                                subject + (now.isBefore(end) ? " expires soon" : " has expired"),
+                                explanation,
+                                remedy,
+                                List.of(),
+                                List.of()));
+    }
+}

@@ -1,0 +1,77 @@
+package dev.belay.decision.status;
+
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.fit.UnreachablePairs;
+import dev.belay.decision.vm.state.VmState.BackingOff;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.decision.vm.state.VmState.FailingOver;
+import dev.belay.decision.vm.state.VmState.GoingSolo;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Pairing;
+import dev.belay.decision.vm.state.VmState.Placing;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Starting;
+import dev.belay.decision.vm.state.VmState.Stopped;
+import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.decision.vm.words.VmExplanation;
+
+/** How a VM is, in one word: the same for the page, the command line and the metrics. */
+public enum VmCondition {
+    /** Nobody wants it to run. */
+    OFF,
+    /** Nobody wants it to run, but its guest is not off yet. */
+    STOPPING,
+    /** Its guest is shutting down, and will start again. */
+    REBOOTING,
+    DOWN,
+    /** Nobody knows whether it runs: what ran it does not answer. */
+    PERHAPS_DOWN,
+    STARTING,
+    /** The VM runs, and the next failure is not covered, or it has trouble now. */
+    UNPROTECTED,
+    /** The VM runs, and another server is getting its copy. */
+    SYNCING,
+    PROTECTED;
+
+    public static VmCondition of(Present state, ClusterView view) {
+        if (!state.vm().shouldRun()) {
+            return state instanceof Stopped ? OFF : STOPPING;
+        }
+        if (!view.votes().hasQuorum()) {
+            return PERHAPS_DOWN;
+        }
+        return switch (state) {
+            case Placing _, Starting _ -> STARTING;
+            case Stopping s when !s.kill() -> REBOOTING;
+            case Stopped _, Waiting _, Stopping _, FailingOver _, BackingOff _ -> DOWN;
+            // One half is enough to go on.
+            case Lockstep s -> UnreachablePairs.isUnreachable(s, view) ? PERHAPS_DOWN : fromProtection(s, view);
+            case GoingSolo s -> fromProtection(s, view);
+            case Running _, Pairing _, Syncing _ ->
+                    VmExplanation.isStatusStale(state, view) ? PERHAPS_DOWN : fromProtection(state, view);
+        };
+    }
+
+    private static VmCondition fromProtection(Present state, ClusterView view) {
+        return switch (VmExplanation.protection(state, view)) {
+            case PROTECTED -> PROTECTED;
+            case SYNCING -> SYNCING;
+            case DEGRADED, UNPROTECTED -> UNPROTECTED;
+        };
+    }
+
+    public boolean isUp() {
+        return compareTo(UNPROTECTED) >= 0;
+    }
+
+    /** Whether it should run, and does not for certain. */
+    public boolean isDown() {
+        return isWanted() && !isUp();
+    }
+
+    public boolean isWanted() {
+        return this != OFF && this != STOPPING;
+    }
+}

@@ -1,0 +1,101 @@
+package dev.belay.decision.vm.fit;
+
+import dev.belay.decision.DiskJob;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.PairPurpose;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
+/**
+ * Decides who goes first when a {@link DiskJob} meets a planned change that would end it: a
+ * migration, an evacuation, a level change, a resize or a stop. A change that comes second waits,
+ * and a job that comes second is refused. Nothing that handles a failure waits.
+ */
+public final class DiskJobConflicts {
+    private DiskJobConflicts() {}
+
+    /** Whether planned changes have to wait. Leaving unhealthy hardware is not planned. */
+    public static boolean mustDeferChanges(VmState state, ClusterView view) {
+        if (!(state instanceof VmState.Present present) || present.vm().jobs().isEmpty()) {
+            return false;
+        }
+        var vm = present.vm();
+        boolean isUnhealthy =
+                RunRights.current(state)
+                        .flatMap(runRight -> view.worstUnhealthyComponent(runRight.server(), vm.spec()))
+                        .isPresent();
+        boolean willBeKilled = vm.deleting() || vm.intent().revert().isPresent();
+        return vm.diskLender().isEmpty() && !willBeKilled && !(isUnhealthy && vm.shouldRun());
+    }
+
+    /** Names the jobs that a planned change is waiting for. */
+    public static Optional<String> describeBlockingJobs(VmState.Present state, ClusterView view) {
+        if (!mustDeferChanges(state, view)) {
+            return Optional.empty();
+        }
+        boolean isEvacuating =
+                RunRights.current(state).filter(runRight -> view.isInMaintenance(runRight.server())).isPresent();
+        return isEvacuating || plannedChange(state, view).isPresent()
+                ? Optional.of(describeJobs(state.vm()))
+                : Optional.empty();
+    }
+
+    /** Names all jobs of the VM. */
+    public static String describeJobs(Vm vm) {
+        return vm.jobs().stream()
+                .map(DiskJob::title)
+                .distinct()
+                .collect(Collectors.joining(" and "));
+    }
+
+    /** Explains why no job may begin now. */
+    public static Optional<String> jobRejectionReason(VmState.Present state, ClusterView view) {
+        return plannedChange(state, view)
+                .map(change ->
+                        "The %s of VM '%s' is pending or in progress; try again when it has finished"
+                                .formatted(change, state.vm().spec().name()));
+    }
+
+    /** Names the planned change that is requested or under way. */
+    public static Optional<String> plannedChange(VmState.Present state, ClusterView view) {
+        var vm = state.vm();
+        if (RunRights.isDownOrFailingOver(state) || vm.diskLender().isPresent()) {
+            return Optional.empty();
+        }
+        if (!vm.shouldRun()) {
+            return Optional.of("shutdown");
+        }
+        if (vm.isGrowing() && RunRights.secondary(state).isPresent()) {
+            return Optional.of("disk resize");
+        }
+        if (isMigrating(state, view)) {
+            return Optional.of("migration");
+        }
+        if (vm.mirror().filter(mirror -> view.isInMaintenance(mirror.server())).isPresent()) {
+            return Optional.of("evacuation");
+        }
+        return Optional.of("level change").filter(_ -> isChangingLevel(state, view));
+    }
+
+    private static boolean isMigrating(VmState.Present state, ClusterView view) {
+        return switch (state) {
+            case VmState.Running s -> EvacuationPolicy.isReadyToMigrate(s.vm(), s.runRight(), view);
+            case VmState.Pairing s -> s.purpose() == PairPurpose.MIGRATION;
+            case VmState.Syncing s -> s.purpose() == PairPurpose.MIGRATION;
+            case VmState.Lockstep s -> EvacuationPolicy.survivingReplica(s, view).isPresent();
+            default -> false;
+        };
+    }
+
+    private static boolean isChangingLevel(VmState.Present state, ClusterView view) {
+        var vm = state.vm();
+        return state instanceof VmState.Running s
+                ? vm.needsLockstep()
+                        && vm.mirror().isPresent()
+                        && PairEligibility.hasCandidate(vm, PairPurpose.LOCKSTEP, s.runRight(), view)
+                : state instanceof VmState.Lockstep && !vm.needsLockstep();
+    }
+}

@@ -1,0 +1,221 @@
+package dev.belay.decision.vm.life;
+
+import dev.belay.decision.VmAction;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.fit.PairEligibility;
+import dev.belay.decision.vm.fit.StartOrder;
+import dev.belay.decision.vm.fit.VmPriority;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Absent;
+import dev.belay.decision.vm.state.VmState.BackingOff;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.decision.vm.state.VmState.FailingOver;
+import dev.belay.decision.vm.state.VmState.GoingSolo;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Pairing;
+import dev.belay.decision.vm.state.VmState.Placing;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Starting;
+import dev.belay.decision.vm.state.VmState.Stopped;
+import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/**
+ * What a VM still waits for, from its state alone: its actions are sent again after a restart of
+ * its entity, and now and then.
+ */
+public final class VmPendingActions {
+    private VmPendingActions() {}
+
+    /**
+     * Whether nothing of the VM runs or is waited for, and nothing happens before somebody asks for
+     * it.
+     */
+    public static boolean isIdle(VmState state) {
+        return (state instanceof Absent || state instanceof Stopped) && pendingActions(state).isEmpty();
+    }
+
+    /** What to send again after a restart and now and then, from the state alone. */
+    public static List<VmAction> pendingActions(VmState state) {
+        return state instanceof Present present
+                ? Stream.of(
+                                actionsForState(state),
+                                VmSolo.pendingActions(present.vm()),
+                                VmGuest.pendingActions(present),
+                                DiskJobs.pendingActions(present.vm()))
+                        .flatMap(List::stream)
+                        .distinct()
+                        .toList()
+                : actionsForState(state);
+    }
+
+    /**
+     * Likewise, but asks for no memory on a server that has started anew: it keeps none for what
+     * ran before. It would be given back at once, and asked for again, for as long as the VM waits
+     * for a proof.
+     *
+     * @param view not looked at for a VM that needs nothing
+     */
+    public static List<VmAction> pendingActions(VmState state, Supplier<ClusterView> view) {
+        var actions = pendingActions(state);
+        return actions.isEmpty() ? actions : withoutStaleReservations(actions, state, view.get());
+    }
+
+    private static List<VmAction> withoutStaleReservations(
+            List<VmAction> actions, VmState state, ClusterView view) {
+        return actions.stream()
+                .filter(action ->
+                        !(action instanceof VmAction.Reserve(var server, var epoch, _))
+                                || replicas(state)
+                                        .filter(runRight -> runRight.server().equals(server))
+                                        .filter(runRight -> runRight.epoch().equals(epoch))
+                                        .noneMatch(runRight -> isIncarnationSuperseded(runRight, view)))
+                .toList();
+    }
+
+    private static Stream<RunRight> replicas(VmState state) {
+        return Stream.concat(
+                Stream.concat(RunRights.current(state).stream(), RunRights.secondary(state).stream()),
+                state instanceof Present s ? s.vm().mirror().stream() : Stream.empty());
+    }
+
+    private static boolean isIncarnationSuperseded(RunRight runRight, ClusterView view) {
+        return view.server(runRight.server())
+                .filter(server -> server.incarnation().isAfter(runRight.incarnation()))
+                .isPresent();
+    }
+
+    private static List<VmAction> actionsForState(VmState state) {
+        return switch (state) {
+            case Absent _, Stopped _ -> List.of();
+            case Waiting s ->
+                    List.of(
+                            new VmAction.ScheduleBackOffEnd(VmPlacement.retryDelay(s.vm()), s.vm().epoch()),
+                            new VmAction.SchedulePriorityTimeout(
+                                    s.vm().spec().after().isEmpty()
+                                            ? VmPriority.YIELD_TIMEOUT
+                                            : StartOrder.DEPENDENCY_TIMEOUT,
+                                    s.vm().epoch()));
+            case Placing s ->
+                    List.of(
+                            new VmAction.Reserve(
+                                    s.candidate(),
+                                    s.vm().epoch().next(),
+                                    s.vm().spec().memoryMiB()));
+            case Starting s ->
+                    List.of(
+                            VmActions.start(s.vm(), s.runRight()),
+                            VmActions.checkIncarnation(s.runRight()),
+                            renewReservation(s.vm(), s.runRight()));
+            case Running s -> {
+                var actions = actionsWhileRunning(s.vm(), s.runRight());
+                actions.addAll(SecondServerSearch.pendingActions(s.vm()));
+                actions.addAll(VmMirror.pendingActions(s.vm()));
+                actions.addAll(DiskGrowth.pendingActions(s));
+                actions.addAll(BorrowedDisks.pendingActions(s.vm(), s.runRight()));
+                yield actions;
+            }
+            case Pairing s -> {
+                var actions = actionsWhileRunning(s.vm(), s.runRight());
+                actions.add(
+                        new VmAction.Reserve(
+                                s.candidate(),
+                                s.vm().mirror().map(RunRight::epoch).orElse(s.vm().epoch().next()),
+                                PairEligibility.secondaryMiB(s.vm().spec(), s.purpose())));
+                yield actions;
+            }
+            case Syncing s -> {
+                var actions = new ArrayList<VmAction>();
+                actions.add(VmPairing.prepareSecondary(s));
+                actions.add(VmActions.checkRunning(s.vm(), s.primary()));
+                actions.add(VmActions.checkIncarnation(s.primary()));
+                actions.add(VmActions.checkIncarnation(s.secondary()));
+                actions.add(renewReservation(s.vm(), s.primary()));
+                actions.add(
+                        VmActions.reserve(
+                                s.secondary(), PairEligibility.secondaryMiB(s.vm().spec(), s.purpose())));
+                // Otherwise the second copy gets its guest with the media that it has.
+                if (s.purpose() == PairPurpose.MIRROR) {
+                    actions.addAll(isoActions(s.vm(), s.primary()));
+                }
+                yield actions;
+            }
+            case Lockstep s -> {
+                var actions = new ArrayList<VmAction>();
+                if (s.vm().spec().isMirrored()) {
+                    actions.addAll(VmPairing.lockstepChecks(s.primary(), s.secondary()));
+                } else {
+                    // Without disks nothing but its lease holds it back from a third server, so
+                    // its halves do not live by each other.
+                    actions.add(VmActions.checkRunning(s.vm(), s.primary()));
+                    actions.add(VmActions.checkRunning(s.vm(), s.secondary()));
+                }
+                actions.add(VmActions.checkIncarnation(s.primary()));
+                actions.add(VmActions.checkIncarnation(s.secondary()));
+                actions.add(renewReservation(s.vm(), s.primary()));
+                actions.add(
+                        VmActions.reserve(
+                                s.secondary(),
+                                PairEligibility.secondaryMiB(s.vm().spec(), PairPurpose.LOCKSTEP)));
+                if (s.vm().secondarySearch().failures() > 0) {
+                    actions.add(
+                            new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, s.secondary().epoch()));
+                }
+                yield actions;
+            }
+            case GoingSolo s ->
+                    List.of(
+                            new VmAction.GoSolo(s.winner(), s.loser()),
+                            VmActions.checkRunning(s.vm(), s.winner()),
+                            VmActions.checkIncarnation(s.winner()));
+            case Stopping s ->
+                    List.of(
+                            new VmAction.StopReplica(s.runRight(), s.kill()),
+                            VmActions.checkIncarnation(s.runRight()));
+            case FailingOver s -> {
+                var actions = new ArrayList<VmAction>();
+                actions.add(VmActions.checkIncarnation(s.lostReplica()));
+                actions.addAll(VmMirror.pendingStopActions(s.vm()));
+                yield actions;
+            }
+            case BackingOff s ->
+                    List.of(
+                            new VmAction.ScheduleBackOffEnd(s.delay(), s.lastRunRight().epoch()),
+                            VmActions.checkIncarnation(s.lastRunRight()));
+        };
+    }
+
+    private static List<VmAction> actionsWhileRunning(Vm vm, RunRight runRight) {
+        var actions = new ArrayList<VmAction>();
+        actions.add(VmActions.checkRunning(vm, runRight));
+        actions.add(VmActions.checkIncarnation(runRight));
+        actions.add(renewReservation(vm, runRight));
+        actions.addAll(isoActions(vm, runRight));
+        if (vm.failures() > 0) {
+            actions.add(new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, runRight.epoch()));
+        }
+        return actions;
+    }
+
+    private static List<VmAction> isoActions(Vm vm, RunRight runRight) {
+        var drives = vm.spec().cdroms();
+        return drives.isEmpty() ? List.of() : List.of(new VmAction.SetIsos(runRight, drives));
+    }
+
+    /**
+     * Asks for the VM's memory again, as a release that was held up on its way may have given it
+     * away.
+     */
+    private static VmAction renewReservation(Vm vm, RunRight runRight) {
+        return VmActions.reserve(runRight, vm.spec().memoryMiB());
+    }
+}

@@ -1,0 +1,368 @@
+package dev.belay.decision.vm.state;
+
+import dev.belay.decision.SyncStage;
+import dev.belay.decision.DiskJob;
+import dev.belay.decision.Failover;
+import dev.belay.decision.vm.state.Vm.Problem;
+import dev.belay.decision.vm.state.VmState.Absent;
+import dev.belay.decision.vm.state.VmState.BackingOff;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.decision.vm.state.VmState.FailingOver;
+import dev.belay.decision.vm.state.VmState.GoingSolo;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Pairing;
+import dev.belay.decision.vm.state.VmState.Placing;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Starting;
+import dev.belay.decision.vm.state.VmState.Stopped;
+import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.DesiredState;
+import dev.belay.model.Epoch;
+import dev.belay.model.RunRight;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/** How events make a VM's state: live and at replay the same, free of rules. */
+public final class VmEventHandler {
+    public static final VmState INITIAL_STATE = new Absent(Epoch.NONE);
+
+    /** So many failures at most are held against a VM that reached lockstep. */
+    private static final int MAX_CARRIED_OVER_FAILURES = 4;
+
+    /** Why a VM is off whose guest was shut down from inside. */
+    public static final String POWERED_OFF_REASON = "the guest powered off";
+
+    private VmEventHandler() {}
+
+    /** Exhaustive over events. One that does not fit means that a stored history is damaged. */
+    public static VmState apply(VmState state, VmEvent event) {
+        if (event instanceof VmEvent.VmCreated(_, var spec, var desired)) {
+            if (!(state instanceof Absent(var lastEpoch, var orphanedDisks))) {
+                throw corruptHistory(state, event);
+            }
+            var vm = Vm.create(spec, desired, lastEpoch, orphanedDisks);
+            return desired == DesiredState.RUNNING ? new Waiting(vm, List.of()) : new Stopped(vm);
+        }
+        if (!(state instanceof Present present)) {
+            throw corruptHistory(state, event);
+        }
+        return withoutOrphanedJobs(clearFinishedMigration(applyToExistingVm(present, event)));
+    }
+
+    /** A job ends with the disk copy that it reads. */
+    private static VmState withoutOrphanedJobs(VmState state) {
+        return state instanceof Present present && !present.vm().jobs().isEmpty()
+                ? retainJobs(present, job -> RunRights.isInService(present, job.replica()))
+                : state;
+    }
+
+    private static VmState retainJobs(Present state, Predicate<DiskJob> filter) {
+        return withVm(state, state.vm().withJobs(state.vm().jobs().stream().filter(filter).toList()));
+    }
+
+    /** A VM that was to go on elsewhere may go anywhere once it is there, or runs no more. */
+    private static VmState clearFinishedMigration(VmState state) {
+        if (!(state instanceof Present present) || present.vm().migrationTarget().isEmpty()) {
+            return state;
+        }
+        boolean isMigrationPending =
+                switch (present) {
+                    case Running _, Pairing _, Syncing _, Lockstep _, GoingSolo _ ->
+                            RunRights.current(present)
+                                    .filter(runRight -> present.vm().shouldMigrateFrom(runRight.server()))
+                                    .isPresent();
+                    case Stopped _,
+                            Waiting _,
+                            Placing _,
+                            Starting _,
+                            Stopping _,
+                            FailingOver _,
+                            BackingOff _ ->
+                            false;
+                };
+        return isMigrationPending ? present : withVm(present, present.vm().withMigrationTarget(Optional.empty()));
+    }
+
+    private static VmState applyToExistingVm(Present state, VmEvent event) {
+        var vm = state.vm();
+        return switch (event) {
+            case VmEvent.VmCreated _ -> throw corruptHistory(state, event);
+            case VmEvent.DisksInherited(_, var orphanedDisks, var from) ->
+                    withVm(
+                            state,
+                            DiskChange.apply(DiskChange.withDisksOf(vm, orphanedDisks, from), vm.spec()));
+            case VmEvent.SpecChanged(_, var spec) -> withVm(state, DiskChange.apply(vm, spec));
+            case VmEvent.DesiredStateChanged(_, var desired, var deleting) -> {
+                var updatedVm = vm.withDesiredState(desired, deleting).withProblem(Optional.empty());
+                yield state instanceof Stopped && desired == DesiredState.RUNNING
+                        ? new Waiting(updatedVm, List.of())
+                        : withVm(state, updatedVm);
+            }
+            // What kept it from leaving before is tried again.
+            case VmEvent.MigrationRequested(_, var to) ->
+                    withVm(
+                            state,
+                            to.isPresent()
+                                    ? vm.withMigrationTarget(to).withSecondarySearch(0, List.of())
+                                    : vm.withMigrationTarget(to));
+            // Which second server was asked does not matter any more.
+            case VmEvent.LevelChanged(_, var level) ->
+                    state instanceof Pairing pairing
+                            ? new Running(vm.with(level), pairing.runRight())
+                            : withVm(state, vm.with(level));
+            case VmEvent.RevertRequested(_, var spec, var start) ->
+                    withVm(
+                            state,
+                            vm.withIntent(
+                                    vm.intent().withRevert(Optional.of(new Vm.Revert(spec, start)))));
+            case VmEvent.VmReverted _ -> withVm(state, DiskChange.revert(vm));
+            case VmEvent.DiskJobBegan(_, var job) ->
+                    withVm(
+                            state,
+                            vm.withJobs(
+                                    Stream.concat(vm.jobs().stream(), Stream.of(job)).toList()));
+            case VmEvent.DiskJobEnded(_, var job) -> retainJobs(state, other -> !other.equals(job));
+            case VmEvent.DiskGrowthBegan _ -> withVm(state, vm.withGrowing(true));
+            case VmEvent.DiskGrowthEnded _ -> withVm(state, vm.withGrowing(false));
+            case VmEvent.PlacementTried(_, var candidate, var refusals) ->
+                    new Placing(vm, candidate, refusals);
+            case VmEvent.NoServerFound(_, var refusals) -> new Waiting(vm, refusals);
+            // Where the newest bytes are changes only once its guest may have run (safety.md 20).
+            case VmEvent.RunRightGranted(_, var runRight) ->
+                    new Starting(vm.with(runRight.epoch()).withProblem(Optional.empty()), runRight);
+            case VmEvent.VmStarted(_, var runRight, _) ->
+                    new Running(
+                            capPairingFailures(
+                                    vm.withRunRecorded()
+                                            .withoutBootOnce()
+                                            .withGrowing(false)
+                                            .withUpToDateDisksOn(runRight.server())),
+                            runRight);
+            case VmEvent.StopBegan(_, var runRight, var kill, var restartElsewhere, _) ->
+                    new Stopping(vm, runRight, kill, restartElsewhere);
+            case VmEvent.ReplicaEnded(var at, var runRight, var reason, var failed) ->
+                    afterReplicaEnded(vm.withPossibleWritesOn(runRight.server()), at, reason, failed);
+            case VmEvent.StartFailed(var at, _, var reason, var failed) -> afterReplicaEnded(vm, at, reason, failed);
+            case VmEvent.GuestPoweredOff(var at, _) ->
+                    withVm(
+                            state,
+                            vm.withDesiredState(DesiredState.STOPPED, vm.deleting())
+                                    .withProblem(Optional.of(new Problem(at, POWERED_OFF_REASON))));
+            case VmEvent.ProblemBegan(var at, _, var description) ->
+                    withVm(state, vm.withProblem(Optional.of(new Problem(at, description))));
+            case VmEvent.ProblemEnded _ -> withVm(state, vm.withProblem(Optional.empty()));
+            case VmEvent.BackOffBegan(_, var last, var delay) -> new BackingOff(vm, last, delay);
+            case VmEvent.VmStabilized(_, var epoch) ->
+                    withVm(
+                            state,
+                            state instanceof Lockstep
+                                            || hasEpoch(vm.mirror(), epoch)
+                                            || (vm.mirror().isEmpty() && !vm.needsSecondServer())
+                                    ? vm.withFailures(0).withSecondarySearch(0, List.of())
+                                    : vm.withFailures(0));
+            case VmEvent.FailoverBegan(var at, var number, var cause, var lostReplica, var fencing) -> {
+                var failover =
+                        vm.failover()
+                                .map(existing ->
+                                        existing.isPlanned() ? existing.asUnplanned(number, cause) : existing)
+                                .orElseGet(() ->
+                                        new Failover(
+                                                number,
+                                                cause,
+                                                lostReplica.server(),
+                                                Optional.empty(),
+                                                at,
+                                                Optional.empty(),
+                                                List.of()));
+                var updatedVm = recordPossibleWrites(state, fencing, lostReplica).withFailover(failover);
+                yield fencing ? new FailingOver(updatedVm, lostReplica) : withVm(state, updatedVm);
+            }
+            case VmEvent.FailoverAdvanced(_, var steps) ->
+                    withVm(
+                            state,
+                            vm.failover().map(failover -> vm.withFailover(failover.withAddedSteps(steps))).orElse(vm));
+            case VmEvent.LossProved _ -> new Waiting(vm, List.of());
+            case VmEvent.FailoverEnded(_, var report) -> withVm(state, vm.withCompletedFailover(report));
+            case VmEvent.VmStopped _ ->
+                    new Stopped(vm.withoutBootOnce().withFailures(0).withSecondarySearch(0, List.of()));
+            case VmEvent.VmDeleted(_, var last) -> new Absent(last, DiskChange.orphanedDisksAfterDeletion(vm));
+            case VmEvent.PairingTried _,
+                    VmEvent.MirrorReached _,
+                    VmEvent.LocalDisksOutdated _,
+                    VmEvent.MirrorEnded _,
+                    VmEvent.NoPeerFound _,
+                    VmEvent.PairGranted _,
+                    VmEvent.SyncProgressed _,
+                    VmEvent.LockstepReached _,
+                    VmEvent.PairAborted _,
+                    VmEvent.SoloGranted _,
+                    VmEvent.SoloReached _,
+                    VmEvent.PairLost _,
+                    VmEvent.LoserEnded _ ->
+                    applyPairEvent(state, event);
+        };
+    }
+
+    private static boolean hasEpoch(Optional<RunRight> runRight, Epoch epoch) {
+        return runRight.filter(replica -> replica.epoch().equals(epoch)).isPresent();
+    }
+
+    private static Waiting afterReplicaEnded(Vm vm, Instant at, String reason, boolean failed) {
+        return new Waiting(
+                failed
+                        ? vm.withFailures(vm.failures() + 1)
+                                .withProblem(Optional.of(new Problem(at, reason)))
+                        : vm,
+                List.of());
+    }
+
+    /**
+     * A start that is not answered, and now never will be, may have written. Snapshots of an
+     * earlier version do not say where a local disk is.
+     */
+    private static Vm recordPossibleWrites(Present state, boolean fencing, RunRight lostReplica) {
+        boolean isDiskLocationUncertain =
+                state instanceof Starting
+                        || state instanceof Stopping
+                        || state.vm().upToDateServers().isEmpty();
+        return fencing && isDiskLocationUncertain ? state.vm().withPossibleWritesOn(lostReplica.server()) : state.vm();
+    }
+
+    private static VmState applyPairEvent(Present state, VmEvent event) {
+        var vm = state.vm();
+        return switch (event) {
+            case VmEvent.PairingTried(_, var candidate, var refusals, var firstStageOverride) ->
+                    new Pairing(
+                            vm,
+                            requireRunningReplica(state, event),
+                            candidate,
+                            refusals,
+                            firstStageOverride.orElse(vm.firstSyncStage()));
+            case VmEvent.NoPeerFound(_, var refusals) ->
+                    new Running(vm.withSecondarySearch(vm.secondarySearch().failures(), refusals), requireRunningReplica(state, event));
+            case VmEvent.PairGranted(_, var primary, var secondary) ->
+                    new Syncing(
+                            state instanceof Pairing s
+                                    ? vm.with(secondary.epoch())
+                                            .withSecondarySearch(vm.secondarySearch().failures(), s.refusals())
+                                    : vm.with(secondary.epoch()),
+                            primary,
+                            secondary,
+                            state instanceof Pairing s
+                                    ? s.firstStage()
+                                    : vm.diskLender().isPresent() ? SyncStage.MIGRATION : vm.firstSyncStage(),
+                            0);
+            case VmEvent.SyncProgressed(_, var secondary, var stage, var percent) ->
+                    state instanceof Syncing s && s.secondary().equals(secondary)
+                            ? new Syncing(vm, s.primary(), secondary, stage, percent)
+                            : state;
+            case VmEvent.LockstepReached(_, var primary, var secondary) ->
+                    new Lockstep(
+                            countLockstepAttempt(vm.withUpToDateDisksOn(primary.server(), secondary.server())),
+                            primary,
+                            secondary);
+            case VmEvent.MirrorReached(_, var primary, var mirror) ->
+                    new Running(
+                            countMirrorAttempt(vm.withMirror(mirror).withUpToDateDisksOn(primary.server())), primary);
+            case VmEvent.LocalDisksOutdated(_, var primary, var mirror, _) ->
+                    new Running(vm.withDisksBorrowedFrom(mirror), primary);
+            // While a proof is waited for it ends first; nothing that was lost lives by it.
+            case VmEvent.MirrorEnded(_, _, var mirror, _) ->
+                    withVm(
+                            state,
+                            state instanceof FailingOver
+                                    ? vm.withoutMirror()
+                                    : vm.withoutMirror().withTerminatingReplica(mirror));
+            // The secondary has the only good disks, so it is not given up.
+            case VmEvent.PairAborted(_, var primary, var secondary, var reason, _)
+                    when hasEpoch(vm.diskLender(), secondary.epoch()) ->
+                    new Running(
+                            vm.withSecondarySearch(
+                                    vm.secondarySearch().failures() + 1,
+                                    List.of(new PlacementRefusal(secondary.server(), reason, true))),
+                            primary);
+            case VmEvent.PairAborted(_, var primary, var secondary, var reason, var skipSolo) -> {
+                var refusals = new ArrayList<>(vm.secondarySearch().refusals());
+                refusals.removeIf(refusal -> refusal.server().equals(secondary.server()));
+                refusals.add(new PlacementRefusal(secondary.server(), reason, true));
+                var updatedVm = vm.withTerminatingReplica(secondary).withSecondarySearch(vm.secondarySearch().failures() + 1, refusals);
+                yield skipSolo
+                        ? new Running(updatedVm, primary)
+                        : new GoingSolo(updatedVm, primary, secondary);
+            }
+            case VmEvent.SoloGranted(_, var winner, var loser, _) ->
+                    new GoingSolo(
+                            // A VM that was migrated has found what it looked for.
+                            (state instanceof Syncing ? vm.withSecondarySearch(0, List.of()) : vm)
+                                    .withoutMirror()
+                                    .withUpToDateDisksOn(winner.server())
+                                    .withTerminatingReplica(loser),
+                            winner,
+                            loser);
+            case VmEvent.SoloReached(_, var winner) -> new Running(vm, winner);
+            case VmEvent.PairLost(_, var primary, var secondary, _) ->
+                    new Running(vm.withTerminatingReplica(secondary), primary);
+            case VmEvent.LoserEnded(_, var runRight, _) -> withVm(state, vm.withoutTerminatingReplica(runRight));
+            default -> throw corruptHistory(state, event);
+        };
+    }
+
+    /**
+     * After a new start no more failures than these are held against the VM, so that it is tried at
+     * least once more to have it leave, or join another server.
+     */
+    private static Vm capPairingFailures(Vm vm) {
+        var search = vm.secondarySearch();
+        return search.failures() > MAX_CARRIED_OVER_FAILURES ? vm.withSecondarySearch(MAX_CARRIED_OVER_FAILURES, search.refusals()) : vm;
+    }
+
+    /**
+     * A pair counts as a failure until it has lasted a while; but what came so far may soon come so
+     * far again.
+     */
+    private static Vm countLockstepAttempt(Vm vm) {
+        return vm.withSecondarySearch(Math.min(vm.secondarySearch().failures() + 1, MAX_CARRIED_OVER_FAILURES), List.of());
+    }
+
+    /** A mirror says nothing of lockstep, which may have failed more often. */
+    private static Vm countMirrorAttempt(Vm vm) {
+        return vm.withSecondarySearch(
+                Math.max(vm.secondarySearch().failures(), countLockstepAttempt(vm).secondarySearch().failures()), List.of());
+    }
+
+    private static RunRight requireRunningReplica(Present state, VmEvent event) {
+        return switch (state) {
+            case Running s -> s.runRight();
+            case Pairing s -> s.runRight();
+            default -> throw corruptHistory(state, event);
+        };
+    }
+
+    private static Present withVm(Present state, Vm vm) {
+        return switch (state) {
+            case Stopped _ -> new Stopped(vm);
+            case Waiting s -> new Waiting(vm, s.refusals());
+            case Placing s -> new Placing(vm, s.candidate(), s.refusals());
+            case Starting s -> new Starting(vm, s.runRight());
+            case Running s -> new Running(vm, s.runRight());
+            case Pairing s -> new Pairing(vm, s.runRight(), s.candidate(), s.refusals(), s.firstStage());
+            case Syncing s -> new Syncing(vm, s.primary(), s.secondary(), s.stage(), s.percent());
+            case Lockstep s -> new Lockstep(vm, s.primary(), s.secondary());
+            case GoingSolo s -> new GoingSolo(vm, s.winner(), s.loser());
+            case Stopping s -> new Stopping(vm, s.runRight(), s.kill(), s.restartElsewhere());
+            case FailingOver s -> new FailingOver(vm, s.lostReplica());
+            case BackingOff s -> new BackingOff(vm, s.lastRunRight(), s.delay());
+        };
+    }
+
+    private static IllegalStateException corruptHistory(VmState state, VmEvent event) {
+        return new IllegalStateException(
+                "Stored event " + event + " cannot be applied to state " + state);
+    }
+}

@@ -1,9 +1,0 @@
-package dev.belay.model;
-
-/** What a guest takes its network card for. */
-public enum CardModel {
-    VIRTIO,
-    E1000E,
-    E1000,
-    RTL8139
-}

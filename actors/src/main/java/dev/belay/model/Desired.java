@@ -1,7 +1,0 @@
-package dev.belay.model;
-
-/** What the user wants of a VM. */
-public enum Desired {
-    RUNNING,
-    STOPPED
-}

@@ -1,9 +1,0 @@
-package dev.belay.model;
-
-/**
- * An invalid field in a user's input.
- *
- * @param field like {@code disks[0].path}; of one of several VMs, with its name in front
- * @param why what is allowed and what came instead
- */
-public record Fault(String field, String why) {}

@@ -1,0 +1,117 @@
+package dev.belay.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.Set;
+import org.apache.pekko.actor.Address;
+import org.apache.pekko.cluster.Reachability;
+import org.apache.pekko.cluster.UniqueAddress;
+import org.junit.jupiter.api.Test;
+
+class PartitionViewTest {
+    private static final UniqueAddress ALPHA = node(1);
+    private static final UniqueAddress BRAVO = node(2);
+    private static final UniqueAddress WITNESS = node(3);
+    private static final Set<UniqueAddress> VOTERS = Set.of(ALPHA, BRAVO, WITNESS);
+    private static final UniqueAddress CHARLIE = node(4);
+    private static final Set<UniqueAddress> FOUR_NODES = Set.of(ALPHA, BRAVO, WITNESS, CHARLIE);
+
+    private static UniqueAddress node(int number) {
+        return new UniqueAddress(new Address("pekko", "belay", "10.0.0." + number, 7355), number);
+    }
+
+    private static Reachability unreachable(UniqueAddress... observersAndSubjects) {
+        var reachability = Reachability.empty();
+        for (int i = 0; i < observersAndSubjects.length; i += 2) {
+            reachability = reachability.unreachable(observersAndSubjects[i], observersAndSubjects[i + 1]);
+        }
+        return reachability;
+    }
+
+    @Test
+    void majorityReachesBothEndsOfBrokenLink() {
+        var brokenLink = unreachable(ALPHA, BRAVO, BRAVO, ALPHA);
+        for (var self : VOTERS) {
+            var view = new PartitionView(self, VOTERS, VOTERS, brokenLink);
+            assertThat(view.isReachedByMajoritySide(ALPHA)).as("alpha at %s", self).isTrue();
+            assertThat(view.isReachedByMajoritySide(BRAVO)).as("bravo at %s", self).isTrue();
+        }
+    }
+
+    @Test
+    void majorityDoesNotReachIsolatedNode() {
+        var view = new PartitionView(WITNESS, VOTERS, VOTERS, unreachable(WITNESS, ALPHA, BRAVO, ALPHA));
+        assertThat(view.isReachedByMajoritySide(ALPHA)).isFalse();
+        assertThat(view.isReachedByMajoritySide(BRAVO)).isTrue();
+    }
+
+    /** Also when what it said of the others just before it was cut off is known. */
+    @Test
+    void ignoresObservationsMadeByIsolatedNode() {
+        var view =
+                new PartitionView(
+                        WITNESS, VOTERS, VOTERS, unreachable(ALPHA, BRAVO, WITNESS, ALPHA, BRAVO, ALPHA));
+        assertThat(view.isReachedByMajoritySide(ALPHA)).isFalse();
+    }
+
+    /** Their side does not have most of the voters: it has to go. */
+    @Test
+    void contactWithMinorityDoesNotCountAsReachedByMajority() {
+        var split =
+                unreachable(
+                        ALPHA, BRAVO, ALPHA, WITNESS, CHARLIE, BRAVO, CHARLIE, WITNESS, BRAVO,
+                        ALPHA);
+        assertThat(new PartitionView(CHARLIE, FOUR_NODES, VOTERS, split).isReachedByMajoritySide(ALPHA)).isFalse();
+    }
+
+    /** Or nobody would ever agree that the third is gone. */
+    @Test
+    void downsOneEndOfBrokenLinkWhenAnotherNodeIsLost() {
+        var brokenLink =
+                unreachable(
+                        ALPHA, BRAVO, BRAVO, ALPHA, ALPHA, CHARLIE, BRAVO, CHARLIE, WITNESS,
+                        CHARLIE);
+        for (var self : VOTERS) {
+            var view = new PartitionView(self, FOUR_NODES, VOTERS, brokenLink);
+            assertThat(view.shouldKeep(ALPHA, true)).isTrue();
+            assertThat(view.shouldKeep(BRAVO, true)).isFalse();
+            assertThat(view.shouldKeep(WITNESS, true)).isTrue();
+            assertThat(view.shouldKeep(BRAVO, false)).isTrue();
+            assertThat(view.isReachedByMajoritySide(CHARLIE)).isFalse();
+        }
+    }
+
+    /** It hears nobody, so nobody of its side hears it either: it goes. */
+    @Test
+    void isolatedNodeConsidersNoNodeReachedByMajority() {
+        var view = new PartitionView(ALPHA, VOTERS, VOTERS, unreachable(ALPHA, BRAVO, ALPHA, WITNESS));
+        assertThat(view.isReachedByMajoritySide(ALPHA)).isFalse();
+        assertThat(view.isReachedByMajoritySide(BRAVO)).isFalse();
+    }
+
+    @Test
+    void majorityDoesNotReachOtherSideOfPartition() {
+        var split =
+                unreachable(
+                        WITNESS, ALPHA, WITNESS, CHARLIE, BRAVO, ALPHA, BRAVO, CHARLIE, ALPHA,
+                        BRAVO, ALPHA, WITNESS, CHARLIE, BRAVO, CHARLIE, WITNESS);
+        var view = new PartitionView(WITNESS, FOUR_NODES, VOTERS, split);
+        assertThat(view.isReachedByMajoritySide(ALPHA)).isFalse();
+        assertThat(view.isReachedByMajoritySide(CHARLIE)).isFalse();
+        assertThat(view.isReachedByMajoritySide(BRAVO)).isTrue();
+    }
+
+    @Test
+    void determinesLocalSideAndVoterMajority() {
+        var split =
+                unreachable(
+                        WITNESS, ALPHA, WITNESS, CHARLIE, BRAVO, ALPHA, BRAVO, CHARLIE, ALPHA,
+                        BRAVO, ALPHA, WITNESS, CHARLIE, BRAVO, CHARLIE, WITNESS);
+        var majority = new PartitionView(WITNESS, FOUR_NODES, VOTERS, split);
+        assertThat(majority.localSide()).containsExactlyInAnyOrder(WITNESS, BRAVO);
+        assertThat(majority.isMajority()).isTrue();
+        var minority = new PartitionView(ALPHA, FOUR_NODES, VOTERS, split);
+        assertThat(minority.localSide()).containsExactlyInAnyOrder(ALPHA, CHARLIE);
+        assertThat(minority.isMajority()).isFalse();
+    }
+}

@@ -1,0 +1,88 @@
+package dev.belay.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.server.ServerLiveness.ConnectResult;
+import java.time.Duration;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class ReconnectingServersTest {
+    private static final String ALPHA_ADDRESS = "192.0.2.11";
+
+    private final ReconnectingServers servers = new ReconnectingServers();
+
+    @Test
+    void reconnectingStateExpiresAfterGracePeriod() {
+        probeSucceeds("41", 0);
+        probeFails(ConnectResult.SILENT, 1);
+        assertThat(isReconnecting(1)).isFalse();
+
+        for (int second = 2; second <= 7; second++) {
+            probeSucceeds("41", second);
+            assertThat(isReconnecting(second)).as("at %d s", second).isTrue();
+        }
+        assertThat(servers.contains("192.0.2.12", Duration.ofSeconds(7))).isFalse();
+
+        probeSucceeds("41", 8);
+        assertThat(isReconnecting(8)).isFalse();
+    }
+
+    /** Its heartbeats are missed for another reason than a cut that is over. */
+    @Test
+    void serverThatAlwaysRepliedIsNotReconnecting() {
+        probeSucceeds("41", 0);
+        probeSucceeds("41", 1);
+        assertThat(isReconnecting(1)).isFalse();
+    }
+
+    @Test
+    void flappingServerGetsOneGracePeriodUntilHeartbeatArrives() {
+        probeSucceeds("41", 0);
+        probeFails(ConnectResult.SILENT, 1);
+        probeSucceeds("41", 2);
+        probeFails(ConnectResult.SILENT, 6);
+        assertThat(isReconnecting(6)).as("it may only be slow").isTrue();
+        probeSucceeds("41", 7);
+        assertThat(isReconnecting(8)).isFalse();
+
+        servers.onHeartbeat(ALPHA_ADDRESS);
+        probeFails(ConnectResult.SILENT, 9);
+        probeSucceeds("41", 10);
+        assertThat(isReconnecting(10)).isTrue();
+
+        servers.onHeartbeat(ALPHA_ADDRESS);
+        assertThat(isReconnecting(10)).isFalse();
+    }
+
+    /** The member that is missed was the process before it, and has to go. */
+    @Test
+    void restartedProcessIsNotReconnecting() {
+        probeSucceeds("41", 0);
+        probeFails(ConnectResult.SILENT, 1);
+        probeSucceeds("42", 2);
+        assertThat(isReconnecting(2)).isFalse();
+    }
+
+    /** In a container each process of a node may have the same number. */
+    @Test
+    void refusedConnectionImpliesRestartEvenIfRunIdIsUnchanged() {
+        probeSucceeds("1", 0);
+        probeFails(ConnectResult.REFUSED, 1);
+        probeFails(ConnectResult.SILENT, 2);
+        probeSucceeds("1", 3);
+        assertThat(isReconnecting(3)).isFalse();
+    }
+
+    private void probeSucceeds(String runId, int second) {
+        servers.onProbeResult(ALPHA_ADDRESS, ConnectResult.ANSWERED, Optional.of(runId), Duration.ofSeconds(second));
+    }
+
+    private void probeFails(ConnectResult result, int second) {
+        servers.onProbeResult(ALPHA_ADDRESS, result, Optional.empty(), Duration.ofSeconds(second));
+    }
+
+    private boolean isReconnecting(int second) {
+        return servers.contains(ALPHA_ADDRESS, Duration.ofSeconds(second));
+    }
+}

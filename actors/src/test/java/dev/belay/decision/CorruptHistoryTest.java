@@ -1,0 +1,35 @@
+package dev.belay.decision;
+
+import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.PROOF;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+
+import dev.belay.decision.server.ServerEvent;
+import dev.belay.decision.server.ServerEventApplier;
+import dev.belay.decision.server.ServerStateMachineTest;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmEventHandler;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** A stored history that cannot be is refused, and says which event does not fit. */
+class CorruptHistoryTest {
+    @Test
+    void rejectsEventForNonexistentVm() {
+        assertThatIllegalStateException()
+                .isThrownBy(() -> VmEventHandler.apply(VmEventHandler.INITIAL_STATE, new VmEvent.VmStopped(AT)))
+                .withMessageContaining("VmStopped");
+    }
+
+    @Test
+    void rejectsFencingProofForUnfencedServer() {
+        var event = new ServerEvent.FencingProved(AT, I2, PROOF);
+        for (var state : List.of(ServerStateMachineTest.LIVE, new ServerState.Unknown())) {
+            assertThatIllegalStateException()
+                    .isThrownBy(() -> ServerEventApplier.apply(state, event))
+                    .withMessageContaining("FencingProved");
+        }
+    }
+}

@@ -1,0 +1,60 @@
+package dev.belay.decision;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.I1;
+import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.server.ServerEvent;
+import dev.belay.decision.server.ServerStateMachineTest;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.model.JournalGuard;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** For which incarnations the journal is asked, and whose replica an order is for (safety.md 3). */
+class JournalGuardTest {
+    private static final JournalGuard ALPHA_GUARD = new JournalGuard.Grants(ALPHA, I2);
+    private static final JournalGuard BETA_GUARD = new JournalGuard.Grants(BETA, I1);
+
+    @Test
+    void grantIsGuardedByTargetIncarnation() {
+        assertThat(new VmEvent.RunRightGranted(AT, ALPHA_REPLICA).guards()).containsExactly(ALPHA_GUARD);
+        assertThat(new VmEvent.PairGranted(AT, ALPHA_REPLICA, BETA_REPLICA).guards()).containsExactly(BETA_GUARD);
+        assertThat(new VmEvent.LockstepReached(AT, ALPHA_REPLICA, BETA_REPLICA).guards())
+                .containsExactly(ALPHA_GUARD, BETA_GUARD);
+        assertThat(new VmEvent.SoloGranted(AT, BETA_REPLICA, ALPHA_REPLICA, "why").guards())
+                .containsExactly(BETA_GUARD);
+    }
+
+    @Test
+    void fencingAndAdmissionEventsCarryGuards() {
+        assertThat(new ServerEvent.ServerFenced(AT, ALPHA, I2, List.of()).guards())
+                .containsExactly(new JournalGuard.Fences(ALPHA, I2));
+        assertThat(new ServerEvent.ServerAdmitted(AT, ServerStateMachineTest.SERVER).guards())
+                .containsExactly(new JournalGuard.Admits(ALPHA, I2));
+    }
+
+    private static void assertTargets(RunRight runRight, VmAction.ReplicaCommand command) {
+        assertThat(command.runRight()).as("%s", command).isEqualTo(runRight);
+    }
+
+    @Test
+    void commandCarriesRunRightOfReceivingReplica() {
+        assertTargets(
+                BETA_REPLICA,
+                new VmAction.PrepareSecondary(
+                        BETA_REPLICA, ALPHA_REPLICA, PairPurpose.LOCKSTEP, Samples.PAIR_SPEC, DiskHistory.NONE));
+        assertTargets(BETA_REPLICA, new VmAction.AwaitSync(BETA_REPLICA, ALPHA_REPLICA));
+        assertTargets(ALPHA_REPLICA, new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, Samples.PAIR_ADDRESS));
+        assertTargets(BETA_REPLICA, new VmAction.GoSolo(BETA_REPLICA, ALPHA_REPLICA));
+        assertTargets(ALPHA_REPLICA, new VmAction.ForceCheckpoint(ALPHA_REPLICA, BETA_REPLICA, true));
+        assertTargets(ALPHA_REPLICA, new VmAction.SetIsos(ALPHA_REPLICA, List.of()));
+    }
+}

@@ -1,0 +1,278 @@
+package dev.belay.decision;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.replica.ReplicaCommand;
+import dev.belay.decision.replica.ReplicaContext;
+import dev.belay.decision.replica.ReplicaPairing;
+import dev.belay.decision.replica.ReplicaInput;
+import dev.belay.decision.replica.ReplicaState;
+import dev.belay.decision.replica.ReplicaState.CleaningUp;
+import dev.belay.decision.replica.ReplicaState.Terminated;
+import dev.belay.decision.replica.ReplicaState.Starting;
+import dev.belay.decision.replica.ReplicaState.Stopping;
+import dev.belay.decision.replica.ReplicaState.Absent;
+import dev.belay.decision.replica.ReplicaState.Running;
+import dev.belay.decision.server.IncarnationCommand;
+import dev.belay.decision.server.IncarnationInput;
+import dev.belay.decision.server.IncarnationState;
+import dev.belay.model.Epoch;
+import dev.belay.model.Incarnation;
+import dev.belay.model.RunRight;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** What must hold of each turn of the cores on a server, whatever the state and the input. */
+public final class ServerSideInvariants {
+    private ServerSideInvariants() {}
+
+    public static void check(
+            ReplicaState before,
+            ReplicaContext context,
+            ReplicaInput input,
+            Transition<ReplicaState, ReplicaCommand> transition) {
+        var description = "%s on %s -> %s".formatted(input, before, transition);
+        var after = transition.state();
+        assertThat(before.epochFloor().isAfter(after.epochFloor())).as("floor fell: " + description).isFalse();
+        var persisted = before.epochFloor();
+        for (var command : transition.commands()) {
+            switch (command) {
+                case ReplicaCommand.PersistEpochFloor(var floor) -> persisted = floor;
+                case ReplicaCommand.Launch(var runRight, _, _) -> {
+                    assertThat(receivedAction(input)).as(description).isInstanceOf(VmAction.StartReplica.class);
+                    assertThat(runRight.epoch().isAfter(before.epochFloor()))
+                            .as("begun twice: " + description)
+                            .isTrue();
+                    assertThat(persisted)
+                            .as("begun before it is on disk: " + description)
+                            .isEqualTo(runRight.epoch());
+                }
+                case ReplicaCommand.Prepare(var runRight, _, _, _, _) -> {
+                    assertThat(receivedAction(input))
+                            .as(description)
+                            .isInstanceOf(VmAction.PrepareSecondary.class);
+                    assertThat(
+                                    before.phase() instanceof Running
+                                            || (persisted.equals(runRight.epoch())
+                                                    && runRight.epoch().isAfter(before.epochFloor())))
+                            .as("begun twice, or before it is on disk: " + description)
+                            .isTrue();
+                }
+                case ReplicaCommand.AwaitSync(var runRight, var primary) -> {
+                    assertThat(activeRunRight(before)).as(description).contains(runRight);
+                    assertThat(receivedAction(input))
+                            .as(description)
+                            .isEqualTo(new VmAction.AwaitSync(runRight, primary));
+                }
+                case ReplicaCommand.Sync(var runRight, var secondary, _) -> {
+                    assertThat(activeRunRight(before)).as(description).contains(runRight);
+                    // One that lends it disks may get its guest, however often that was tried.
+                    boolean isRetry =
+                            before.phase() instanceof Running running
+                                    && (running.role()
+                                                    .equals(
+                                                            new ReplicaState.Syncing(
+                                                                    secondary, false))
+                                            || running.role()
+                                                    .equals(
+                                                            new ReplicaState.Borrowing(
+                                                                    secondary, 0, false)));
+                    assertThat(isRetry || secondary.epoch().isAfter(before.epochFloor()))
+                            .as("raised twice: " + description)
+                            .isTrue();
+                    assertThat(isRetry || persisted.equals(secondary.epoch()))
+                            .as("raised before it is on disk: " + description)
+                            .isTrue();
+                }
+                case ReplicaCommand.Borrow(var runRight, var mirror) -> {
+                    assertThat(activeRunRight(before)).as(description).contains(runRight);
+                    assertThat(before.phase())
+                            .as("of one that keeps no disks for it: " + description)
+                            .isInstanceOfSatisfying(
+                                    Running.class,
+                                    running ->
+                                            assertThat(ReplicaPairing.peerOf(running.role()))
+                                                    .contains(mirror));
+                }
+                case ReplicaCommand.InsertIsos(var runRight, _) ->
+                        assertThat(activeRunRight(before)).as(description).contains(runRight);
+                case ReplicaCommand.CheckJob(var job) ->
+                        assertThat(receivedAction(input))
+                                .as(description)
+                                .isEqualTo(new VmAction.CheckDiskJob(job));
+                case ReplicaCommand.CancelCopy _ ->
+                        assertThat(receivedAction(input)).as(description).isInstanceOf(VmAction.StopReplica.class);
+                case ReplicaCommand.GrowDisks(var runRight, _) ->
+                        assertThat(activeRunRight(before)).as(description).contains(runRight);
+                case ReplicaCommand.TakeCheckpoint(var runRight, var secondary, var requested) ->
+                        assertThat(receivedAction(input))
+                                .as(description)
+                                .isEqualTo(new VmAction.ForceCheckpoint(runRight, secondary, requested));
+                case ReplicaCommand.RecordLockstep(var runRight, var peer) -> {
+                    assertThat(activeRunRight(before)).as(description).contains(runRight);
+                    assertThat(before.activePair().filter(pair -> pair.peer().equals(peer)))
+                            .as("noted of one that is no pair with it: " + description)
+                            .isPresent();
+                }
+                case ReplicaCommand.GoSolo(var runRight, var loser) -> {
+                    assertThat(activeRunRight(before)).as(description).contains(runRight);
+                    assertThat(before.phase())
+                            .as("left without an order: " + description)
+                            .isInstanceOfSatisfying(
+                                    Running.class,
+                                    running ->
+                                            assertThat(
+                                                            running.role()
+                                                                            instanceof
+                                                                            ReplicaState.GoingSolo
+                                                                    || ReplicaPairing.peerOf(
+                                                                                    running.role())
+                                                                            .filter(loser::equals)
+                                                                            .isPresent())
+                                                    .isTrue());
+                }
+                case ReplicaCommand.Terminate(var runRight, _) ->
+                        assertThat(
+                                        runRight.epoch().isAfter(persisted)
+                                                && !(before.phase() instanceof Running)
+                                                && !(input instanceof ReplicaInput.Discovered))
+                                .as("ended before it is on disk: " + description)
+                                .isFalse();
+                case ReplicaCommand.NotifyEntity(var report) ->
+                        checkReport(before, context, input, after, report, persisted);
+            }
+        }
+        assertThat(persisted).as("on disk is not what is known: " + description).isEqualTo(after.epochFloor());
+    }
+
+    private static void checkReport(
+            ReplicaState before,
+            ReplicaContext context,
+            ReplicaInput input,
+            ReplicaState after,
+            VmInput report,
+            Epoch persistedFloor) {
+        var description = "%s on %s -> %s tells %s".formatted(input, before, after, report);
+        if (report instanceof VmInput.SyncConfirmed(var primary, var secondary)) {
+            assertThat(input)
+                    .as("said before it was seen: " + description)
+                    .isEqualTo(new ReplicaInput.SecondaryInSync(secondary, primary));
+        }
+        var terminatedReplica =
+                switch (report) {
+                    case VmInput.ReplicaGone terminated -> Optional.of(terminated.runRight());
+                    case VmInput.ReplicaStartFailed failed -> Optional.of(failed.runRight());
+                    default -> Optional.<RunRight>empty();
+                };
+        if (terminatedReplica.isEmpty()) {
+            return;
+        }
+        var runRight = terminatedReplica.get();
+        assertThat(runRight.epoch().isAfter(persistedFloor)).as("could start again: " + description).isFalse();
+        assertThat(activeRunRight(after)).as("called over, but: " + description).isNotEqualTo(Optional.of(runRight));
+        if (report instanceof VmInput.ReplicaStartFailed) {
+            boolean nothingRunning =
+                    before.phase() instanceof Terminated
+                            || input instanceof ReplicaInput.StopCompleted
+                            || (before.phase() instanceof Absent
+                                    && isStart(receivedAction(input))
+                                    && !context.hasValidLease());
+            assertThat(nothingRunning).as("told before it was cleared up: " + description).isTrue();
+        }
+    }
+
+    private static @Nullable VmAction receivedAction(ReplicaInput input) {
+        return input instanceof ReplicaInput.CommandReceived(var action) ? action : null;
+    }
+
+    private static boolean isStart(@Nullable VmAction action) {
+        return action instanceof VmAction.StartReplica || action instanceof VmAction.PrepareSecondary;
+    }
+
+    private static Optional<RunRight> activeRunRight(ReplicaState state) {
+        return switch (state.phase()) {
+            case Absent _, Terminated _ -> Optional.empty();
+            case Starting s -> Optional.of(s.runRight());
+            case Running s -> Optional.of(s.runRight());
+            case Stopping s -> Optional.of(s.runRight());
+            case CleaningUp s -> Optional.of(s.runRight());
+        };
+    }
+
+    public static void check(
+            IncarnationState before,
+            IncarnationInput input,
+            Transition<IncarnationState, IncarnationCommand> transition) {
+        var description = "%s on %s -> %s".formatted(input, before, transition);
+        Optional<IncarnationCommand.Persist> lastPersist = Optional.empty();
+        for (var command : transition.commands()) {
+            switch (command) {
+                case IncarnationCommand.Persist persist -> lastPersist = Optional.of(persist);
+                case IncarnationCommand.HoldLease(var incarnation) -> {
+                    assertThat(
+                                    !incarnation.equals(Incarnation.NONE)
+                                            && isCleanedUp(before, incarnation))
+                            .as("a clean incarnation is revived: " + description)
+                            .isFalse();
+                    boolean isServing =
+                            transition.state() instanceof IncarnationState.Serving s
+                                    && s.lastIncarnation().equals(incarnation);
+                    assertThat(isServing || incarnation.equals(Incarnation.NONE)).as(description).isTrue();
+                }
+                case IncarnationCommand.Join(var incarnation, var cleanedUp) -> {
+                    boolean persisted =
+                            lastPersist.filter(write -> write.cleanedUp() && write.incarnation().equals(incarnation))
+                                    .isPresent();
+                    assertThat(!cleanedUp || persisted || isCleanedUp(before, incarnation))
+                            .as("said to be clean before it is on disk: " + description)
+                            .isTrue();
+                }
+                case IncarnationCommand.SignOff(var incarnation) -> {
+                    boolean persisted =
+                            lastPersist.filter(write -> write.cleanedUp() && write.incarnation().equals(incarnation)).isPresent();
+                    assertThat(persisted || isCleanedUp(before, incarnation))
+                            .as("said to have ended before it is on disk: " + description)
+                            .isTrue();
+                }
+                case IncarnationCommand.ShutDownGuests _,
+                        IncarnationCommand.Reattach _,
+                        IncarnationCommand.KillAllReplicas _ -> {}
+            }
+        }
+        if (transition.state() instanceof IncarnationState.Serving serving
+                && !(before instanceof IncarnationState.Serving)) {
+            assertThat(lastPersist)
+                    .as("served before it is on disk: " + description)
+                    .contains(new IncarnationCommand.Persist(serving.lastIncarnation(), false));
+        }
+        if (isCleanedUp(transition.state(), transition.state().lastIncarnation()) && !isCleanedUp(before, transition.state().lastIncarnation())) {
+            assertThat(input).as(description).isInstanceOf(IncarnationInput.CleanupCompleted.class);
+        }
+    }
+
+    /** Only one that this server may run under the incarnation that it holds begins anything. */
+    public static void check(IncarnationState state, VmAction.ReplicaCommand action, boolean accepted) {
+        if (accepted && !(action instanceof VmAction.StopReplica)) {
+            var description = "%s on %s".formatted(action, state);
+            assertThat(action.runRight().incarnation()).as(description).isEqualTo(state.lastIncarnation());
+            assertThat(isCleanedUp(state, state.lastIncarnation())).as(description).isFalse();
+            assertThat(state)
+                    .as(description)
+                    .isInstanceOfAny(IncarnationState.Joining.class, IncarnationState.Serving.class);
+        }
+    }
+
+    private static boolean isCleanedUp(IncarnationState state, Incarnation incarnation) {
+        return switch (state) {
+            case IncarnationState.Reattaching(var current, var cleanedUp, _) ->
+                    cleanedUp && current.equals(incarnation);
+            case IncarnationState.Joining(var current, var cleanedUp) -> cleanedUp && current.equals(incarnation);
+            case IncarnationState.Left(var current) -> current.equals(incarnation);
+            case IncarnationState.Serving _,
+                    IncarnationState.CleaningUp _,
+                    IncarnationState.Leaving _,
+                    IncarnationState.FinalCleanup _ ->
+                    false;
+        };
+    }
+}

@@ -1,0 +1,233 @@
+package dev.belay.decision.alert;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.status.Concern;
+import dev.belay.decision.status.Concern.Kind;
+import dev.belay.decision.status.Concern.Urgency;
+import dev.belay.model.VmName;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class AlertTrackerTest {
+    private static final Instant START = Instant.parse("2026-12-23T03:00:00Z");
+    private static final Concern SERVER_LOST = concern("server/alpha", Urgency.SOON, Optional.empty());
+
+    /** A node that looks each second. */
+    private static final class SimulatedNode {
+        private AlertTracker tracker = AlertTracker.restore(List.of());
+        private AlertTracker.SenderRole nonSenderRole = AlertTracker.SenderRole.FOLLOWER;
+        private Optional<Alert.Transition> outcomeWhenAbsent = Optional.of(Alert.Transition.RESOLVED);
+        private Instant now = START;
+        private final List<String> sentTitles = new ArrayList<>();
+        private final List<String> sentIncidentKeys = new ArrayList<>();
+
+        private void observe(Duration duration, boolean isSender, Concern... concerns) {
+            for (long second = 0; second < duration.toSeconds(); second++) {
+                now = now.plusSeconds(1);
+                var step =
+                        tracker.update(
+                                List.of(concerns),
+                                _ -> outcomeWhenAbsent,
+                                now,
+                                isSender ? AlertTracker.SenderRole.SENDER : nonSenderRole);
+                tracker = step.next();
+                step.alerts().forEach(alert -> sentTitles.add(alert.title()));
+                step.alerts()
+                        .forEach(alert ->
+                                sentIncidentKeys.add(alert.concern().id() + " " + alert.startedAt()));
+            }
+        }
+    }
+
+    private static Concern concern(String id, Urgency urgency, Optional<Instant> since) {
+        return new Concern(
+                id,
+                Kind.SERVER,
+                urgency,
+                since,
+                id + " is lost",
+                "It does not answer.",
+                "Repair it.",
+                List.of(),
+                List.of(new VmName("web")));
+    }
+
+    @Test
+    void alertsOnceAfterDelayAndOnceWhenResolved() {
+        var node = new SimulatedNode();
+
+        node.observe(Duration.ofSeconds(10), true, SERVER_LOST);
+        assertThat(node.sentTitles).isEmpty();
+        node.observe(Duration.ofHours(2), true, SERVER_LOST);
+        node.observe(Duration.ofHours(2), true);
+
+        assertThat(node.sentTitles)
+                .containsExactly("server/alpha is lost", "Resolved: server/alpha is lost");
+    }
+
+    @Test
+    void suppressesBriefAndFlappingProblems() {
+        var node = new SimulatedNode();
+        node.observe(Duration.ofSeconds(5), true, SERVER_LOST);
+        node.observe(Duration.ofMinutes(5), true);
+        assertThat(node.sentTitles).isEmpty();
+
+        node.observe(Duration.ofMinutes(1), true, SERVER_LOST);
+        for (int round = 0; round < 20; round++) {
+            node.observe(Duration.ofSeconds(5), true);
+            node.observe(Duration.ofSeconds(5), true, SERVER_LOST);
+        }
+
+        assertThat(node.sentTitles).hasSize(1);
+    }
+
+    @Test
+    void reportsSelfHealingProblemOnlyIfItPersists() {
+        var syncing = concern("vm/web", Urgency.NONE, Optional.empty());
+        var node = new SimulatedNode();
+
+        node.observe(Duration.ofMinutes(9), true, syncing);
+        assertThat(node.sentTitles).isEmpty();
+        node.observe(Duration.ofMinutes(2), true, syncing);
+
+        assertThat(node.sentTitles).hasSize(1);
+    }
+
+    /** The one that spoke died together with what there is to tell. */
+    @Test
+    void newSenderSendsRecentAlertsButNotOldAlerts() {
+        var node = new SimulatedNode();
+        node.observe(
+                Duration.ofMinutes(5),
+                false,
+                concern("node/witness", Urgency.SOON, Optional.empty()));
+        node.observe(
+                Duration.ofSeconds(20),
+                false,
+                concern("node/witness", Urgency.SOON, Optional.empty()),
+                SERVER_LOST);
+
+        node.observe(
+                Duration.ofSeconds(5),
+                true,
+                concern("node/witness", Urgency.SOON, Optional.empty()),
+                SERVER_LOST);
+
+        assertThat(node.sentTitles).containsExactly("server/alpha is lost");
+    }
+
+    /** Otherwise a mail program would show one of two messages only, or the same one twice. */
+    @Test
+    void allNodesIdentifyIncidentBySameStartTime() {
+        var withStartTime = concern("server/bravo", Urgency.SOON, Optional.of(START));
+        var node = new SimulatedNode();
+        var otherNode = new SimulatedNode();
+        for (int round = 0; round < 3; round++) {
+            for (var observer : List.of(node, otherNode)) {
+                observer.observe(Duration.ofSeconds(16), observer == node, SERVER_LOST, withStartTime);
+                observer.observe(Duration.ofSeconds(3), true, SERVER_LOST, withStartTime);
+                observer.observe(Duration.ofSeconds(16), true);
+            }
+        }
+
+        assertThat(otherNode.sentIncidentKeys).isEqualTo(node.sentIncidentKeys).hasSize(12);
+        assertThat(node.sentIncidentKeys.stream().distinct()).hasSize(6).contains("server/bravo " + START);
+    }
+
+    /** Two VMs were down for one cause; somebody has mended one of them. */
+    @Test
+    void alertsAgainWhenProblemIdChanges() {
+        var node = new SimulatedNode();
+        node.observe(Duration.ofMinutes(30), true, concern("vm/a", Urgency.NOW, Optional.of(START)));
+
+        node.observe(Duration.ofMinutes(1), true, concern("vm/b", Urgency.NOW, Optional.of(START)));
+
+        assertThat(node.sentTitles)
+                .containsExactlyInAnyOrder(
+                        "vm/a is lost", "vm/b is lost", "Resolved: vm/a is lost");
+    }
+
+    @Test
+    void restartedNodeDoesNotRepeatDeliveredAlert() {
+        var oldProblem = concern("server/alpha", Urgency.SOON, Optional.of(START.minusSeconds(3600)));
+        var node = new SimulatedNode();
+
+        node.tracker = AlertTracker.restore(List.of(new Alert(Alert.Transition.OPENED, oldProblem, START)));
+        node.observe(Duration.ofMinutes(5), true, oldProblem);
+        assertThat(node.sentTitles).isEmpty();
+        node.observe(Duration.ofMinutes(1), true);
+
+        assertThat(node.sentTitles).containsExactly("Resolved: server/alpha is lost");
+    }
+
+    @Test
+    void standbySenderSendsOldAlertThatWasNeverDelivered() {
+        var oldProblem = concern("server/alpha", Urgency.SOON, Optional.of(START.minusSeconds(3600)));
+        var node = new SimulatedNode();
+        node.nonSenderRole = AlertTracker.SenderRole.STANDBY;
+        node.observe(Duration.ofHours(1), false, oldProblem);
+        node.observe(Duration.ofSeconds(1), true, oldProblem);
+        assertThat(node.sentTitles).containsExactly("server/alpha is lost");
+    }
+
+    @Test
+    void alertStaysOpenWhileOutcomeIsUnknownAndRepeatsOnEscalation() {
+        var node = new SimulatedNode();
+        node.observe(Duration.ofMinutes(1), true, SERVER_LOST);
+        node.outcomeWhenAbsent = Optional.empty();
+        node.observe(Duration.ofHours(1), true);
+        node.observe(Duration.ofMinutes(1), true, SERVER_LOST);
+        assertThat(node.sentTitles).hasSize(1);
+        node.observe(Duration.ofHours(1), true, concern(SERVER_LOST.id(), Urgency.NOW, Optional.empty()));
+        assertThat(node.sentTitles).containsExactly(SERVER_LOST.title(), SERVER_LOST.title());
+    }
+
+    @Test
+    void alertsEachTimeProblemBecomesUrgent() {
+        var urgent = concern(SERVER_LOST.id(), Urgency.NOW, Optional.empty());
+        var node = new SimulatedNode();
+        List.of(urgent, SERVER_LOST, urgent)
+                .forEach(concern -> node.observe(Duration.ofHours(1), true, concern));
+        assertThat(node.sentTitles).hasSize(2);
+    }
+
+    @Test
+    void resolvesOutageAlertEvenIfVmIsStillUnprotected() {
+        var web = List.of(new VmName("web"));
+        var node = new SimulatedNode();
+        node.outcomeWhenAbsent = Optional.empty();
+        node.observe(
+                Duration.ofMinutes(1),
+                true,
+                new Concern(
+                        "vm/web",
+                        Kind.VM,
+                        Urgency.NOW,
+                        Optional.empty(),
+                        "down",
+                        "",
+                        "",
+                        web,
+                        List.of()));
+        node.outcomeWhenAbsent = Optional.of(Alert.Transition.RESOLVED);
+        node.observe(
+                Duration.ofMinutes(1),
+                true,
+                new Concern(
+                        "vm/web",
+                        Kind.VM,
+                        Urgency.NONE,
+                        Optional.empty(),
+                        "unprotected",
+                        "",
+                        "",
+                        List.of(),
+                        web));
+        assertThat(node.sentTitles).containsExactly("down", "Resolved: down");
+    }
+}

@@ -1,0 +1,137 @@
+package dev.belay.decision.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.backup.BackupPlan.BackupAttempt;
+import dev.belay.decision.backup.BackupPlan.DailySchedule;
+import dev.belay.decision.backup.BackupPlanInput.PlanBackups;
+import dev.belay.decision.backup.BackupPlanInput.RecordAttempt;
+import dev.belay.model.VmName;
+import java.time.Instant;
+import java.time.LocalDateTime;
+import java.time.ZoneId;
+import java.util.Optional;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class BackupPlanStateMachineTest {
+    private static final VmName WEB = new VmName("web");
+    private static final DailySchedule NIGHTLY = new DailySchedule("/backup", 7, 2, 30, "Europe/Berlin");
+    private static final Instant PLANNED_AT = inBerlin("2027-03-26T15:00");
+
+    private BackupPlans state = BackupPlans.EMPTY;
+
+    @BeforeEach
+    void scheduleNightlyBackups() {
+        submit(PLANNED_AT, new PlanBackups(WEB, Optional.of(NIGHTLY)));
+    }
+
+    private Decision<BackupPlanEvent, Void> submit(Instant at, BackupPlanInput input) {
+        var decision = BackupPlanStateMachine.decide(state, at, input);
+        if (decision instanceof Accepted<BackupPlanEvent, Void>(var events, _)) {
+            events.forEach(event -> state = BackupPlanStateMachine.apply(state, event));
+        }
+        return decision;
+    }
+
+    private static Instant inBerlin(String time) {
+        return LocalDateTime.parse(time).atZone(ZoneId.of("Europe/Berlin")).toInstant();
+    }
+
+    private Decision<BackupPlanEvent, Void> recordAttempt(Instant at, boolean succeeded) {
+        var directory = Optional.of("/backup/web").filter(_ -> succeeded);
+        return submit(at, new RecordAttempt(WEB, PLANNED_AT, new BackupAttempt(at, at, directory, "")));
+    }
+
+    private BackupPlan webPlan() {
+        return state.find(WEB).orElseThrow();
+    }
+
+    private boolean isDue(Instant now) {
+        return state.nextDue(now, _ -> true).isPresent();
+    }
+
+    @Test
+    void runsImmediatelyThenDailyEvenWhenDstSkipsTheHour() {
+        assertThat(isDue(PLANNED_AT)).isTrue();
+        recordAttempt(PLANNED_AT, true);
+        assertThat(isDue(inBerlin("2027-03-27T02:29"))).isFalse();
+        assertThat(isDue(inBerlin("2027-03-27T02:30"))).isTrue();
+        recordAttempt(inBerlin("2027-03-27T02:30"), true);
+
+        assertThat(webPlan().nextAttemptAt(inBerlin("2027-03-27T02:31")))
+                .isEqualTo(inBerlin("2027-03-28T03:30"));
+    }
+
+    @Test
+    void missedBackupsRaiseWarningAndTriggerSingleCatchUpRun() {
+        recordAttempt(PLANNED_AT, true);
+        assertThat(webPlan().needsAttention(inBerlin("2027-03-27T14:29"))).isFalse();
+        assertThat(webPlan().needsAttention(inBerlin("2027-03-27T14:31"))).isTrue();
+        var later = inBerlin("2027-04-02T10:00");
+        assertThat(state.nextDue(later, _ -> false)).isEmpty();
+        assertThat(isDue(later)).isTrue();
+
+        recordAttempt(later, true);
+
+        assertThat(isDue(later)).isFalse();
+        assertThat(webPlan().needsAttention(later)).isFalse();
+    }
+
+    @Test
+    void retriesWithBackoffButNoLaterThanScheduledTime() {
+        recordAttempt(PLANNED_AT, false);
+        assertThat(webPlan().needsAttention(PLANNED_AT)).isTrue();
+        assertThat(webPlan().nextAttemptAt(PLANNED_AT)).isEqualTo(inBerlin("2027-03-26T15:05"));
+        recordAttempt(webPlan().nextAttemptAt(PLANNED_AT), false);
+        assertThat(webPlan().nextAttemptAt(PLANNED_AT)).isEqualTo(inBerlin("2027-03-26T15:15"));
+        for (int retry = 0; retry < 6; retry++) {
+            recordAttempt(webPlan().nextAttemptAt(PLANNED_AT), false);
+        }
+        var scheduledAt = inBerlin("2027-03-27T02:30");
+        assertThat(webPlan().nextAttemptAt(PLANNED_AT)).isEqualTo(scheduledAt);
+
+        recordAttempt(scheduledAt, true);
+
+        assertThat(webPlan().needsAttention(scheduledAt)).isFalse();
+    }
+
+    @Test
+    void attemptWithFutureTimestampDoesNotDelayBackup() {
+        recordAttempt(inBerlin("2037-01-01T00:00"), true);
+
+        assertThat(isDue(PLANNED_AT)).isTrue();
+    }
+
+    @Test
+    void ignoresDuplicateAndStaleInputs() {
+        recordAttempt(PLANNED_AT, false);
+        assertThat(recordAttempt(PLANNED_AT, false)).isInstanceOf(Ignored.class);
+        assertThat(submit(PLANNED_AT.plusSeconds(1), new PlanBackups(WEB, Optional.of(NIGHTLY))))
+                .isInstanceOf(Ignored.class);
+        submit(
+                PLANNED_AT.plusSeconds(1),
+                new PlanBackups(WEB, Optional.of(new DailySchedule("/other", 7, 3, 0, "UTC"))));
+
+        assertThat(recordAttempt(PLANNED_AT, true)).isInstanceOf(Ignored.class);
+        assertThat(isDue(PLANNED_AT.plusSeconds(1))).isTrue();
+    }
+
+    @Test
+    void rejectsUnknownTimeZoneAndTooManyPlans() {
+        var unknownZone = new DailySchedule("/backup", 7, 3, 0, "Europe/Atlantis");
+        assertThat(submit(PLANNED_AT, new PlanBackups(WEB, Optional.of(unknownZone))))
+                .isInstanceOf(Rejected.class);
+        for (int n = 1; n < BackupPlanStateMachine.MAX_PLANS; n++) {
+            submit(PLANNED_AT, new PlanBackups(new VmName("vm" + n), Optional.of(NIGHTLY)));
+        }
+        var extraPlan = new PlanBackups(new VmName("more"), Optional.of(NIGHTLY));
+        assertThat(submit(PLANNED_AT, extraPlan)).isInstanceOf(Rejected.class);
+        submit(PLANNED_AT, new PlanBackups(WEB, Optional.empty()));
+        assertThat(submit(PLANNED_AT, extraPlan)).isInstanceOf(Accepted.class);
+    }
+}

@@ -1,0 +1,60 @@
+package dev.belay.decision.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.SyncStage;
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.DesiredState;
+import dev.belay.model.Epoch;
+import dev.belay.model.Incarnation;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+class CompleteDiskCopiesTest {
+    private static final VmName WEB = new VmName("web");
+    private static final Vm VM = Vm.create(VmSpec.of(WEB, 256), DesiredState.RUNNING, new Epoch(2));
+    private static final RunRight PRIMARY = runRight(1, "alpha");
+    private static final RunRight SECONDARY = runRight(2, "bravo");
+
+    private static RunRight runRight(long epoch, String server) {
+        return new RunRight(WEB, new Epoch(epoch), new ServerName(server), new Incarnation(1));
+    }
+
+    @Test
+    void prefersSecondaryCopy() {
+        assertThat(CompleteDiskCopies.of(new VmState.Lockstep(VM, PRIMARY, SECONDARY)))
+                .containsExactly(new BackupJob.InUse(SECONDARY), new BackupJob.InUse(PRIMARY));
+        assertThat(CompleteDiskCopies.of(new VmState.Running(VM, PRIMARY)))
+                .containsExactly(new BackupJob.InUse(PRIMARY));
+    }
+
+    /** Saved from there, a backup would be half of what it should be. */
+    @Test
+    void offersNoCopyDuringSync() {
+        var syncing = new VmState.Syncing(VM, PRIMARY, SECONDARY, SyncStage.DISKS, 40);
+
+        assertThat(CompleteDiskCopies.of(syncing)).isEmpty();
+        assertThat(CompleteDiskCopies.unavailableReason(syncing)).contains("syncing");
+    }
+
+    @Test
+    void offersOnlyUpToDateCopiesOfStoppedVm() {
+        var vm = VM.withDiskState(new Vm.DiskState(Set.of(SECONDARY.server()), DiskHistory.HAS_RUN));
+        assertThat(CompleteDiskCopies.of(new VmState.Stopped(vm)))
+                .containsExactly(new BackupJob.Offline(SECONDARY.server(), VM.spec(), DiskHistory.HAS_RUN));
+        assertThat(CompleteDiskCopies.of(new VmState.Stopped(VM))).isEmpty();
+    }
+
+    @Test
+    void omitsPrimaryCopyWhenItIsOutdated() {
+        var vm = VM.withDiskState(new Vm.DiskState(Set.of(SECONDARY.server()), DiskHistory.HAS_RUN)).withMirror(SECONDARY);
+        assertThat(CompleteDiskCopies.of(new VmState.Running(vm, PRIMARY)))
+                .containsExactly(new BackupJob.InUse(SECONDARY));
+    }
+}

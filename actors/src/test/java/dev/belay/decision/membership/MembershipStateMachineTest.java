@@ -1,0 +1,202 @@
+package dev.belay.decision.membership;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.membership.MemberList.Member;
+import dev.belay.model.ServerName;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** Nodes join with a token, leave, and get votes. */
+class MembershipStateMachineTest {
+    private static final Instant START = Instant.parse("2026-12-01T12:00:00Z");
+
+    private MemberList members = MemberList.EMPTY;
+    private Instant now = START;
+
+    @Test
+    void growsFromOneVoterToThree() {
+        createCluster();
+        join("bravo", false);
+        assertThat(voterIds()).containsExactly("alpha");
+
+        join("witness", true);
+
+        assertThat(voterIds()).containsExactly("alpha", "bravo.2", "witness.3");
+        join("delta", false);
+        assertThat(voterIds()).containsExactly("alpha", "bravo.2", "witness.3");
+    }
+
+    /** A server joined before the witness, and gives it its vote. */
+    @Test
+    void witnessReplacesServerAsVoter() {
+        createCluster();
+        Stream.of("bravo", "charlie").forEach(name -> join(name, false));
+        assertThat(voterIds()).containsExactly("alpha", "bravo.2", "charlie.3");
+
+        join("witness", true);
+
+        assertThat(voterIds()).containsExactly("alpha", "bravo.2", "witness.4");
+    }
+
+    @Test
+    void growsToFiveVotersWhenConfiguredAndFiveNodesExist() {
+        createCluster();
+        Stream.of("bravo", "charlie", "delta").forEach(name -> join(name, false));
+        assertThat(submit(new MembershipInput.SetMaxVoters(5))).isEmpty();
+        assertThat(voterIds()).containsExactly("alpha", "bravo.2", "charlie.3");
+
+        join("echo", false);
+        assertThat(voterIds()).containsExactly("alpha", "bravo.2", "charlie.3", "delta.4", "echo.5");
+        join("foxtrot", false);
+        assertThat(voterIds()).hasSize(5);
+
+        assertThat(submit(new MembershipInput.SetMaxVoters(3))).isEmpty();
+        assertThat(voterIds()).containsExactly("alpha", "bravo.2", "charlie.3");
+        var before = members;
+        assertThat(submit(new MembershipInput.SetMaxVoters(3))).isEmpty();
+        assertThat(members).isEqualTo(before);
+    }
+
+    @Test
+    void replacementNodeInheritsVote() {
+        createCluster();
+        join("bravo", false);
+        join("witness", true);
+        assertThat(join("delta", false, "10.0.0.2", Optional.of("bravo"))).isEmpty();
+
+        assertThat(voterIds()).containsExactly("alpha", "witness.3", "delta.4");
+        assertThat(join("bravo", false, "10.0.0.9", Optional.empty()))
+                .get()
+                .asString()
+                .contains("former member", "--name");
+    }
+
+    @Test
+    void shrinksToOneVoterButRefusesToRemoveLastServer() {
+        createCluster();
+        join("bravo", false);
+        join("witness", true);
+
+        assertThat(submit(new MembershipInput.Remove(name("alpha"), Optional.empty()))).isEmpty();
+
+        assertThat(voterIds()).containsExactly("bravo.2");
+        assertThat(submit(new MembershipInput.Remove(name("bravo"), Optional.empty())))
+                .get()
+                .asString()
+                .contains("only server");
+    }
+
+    @Test
+    void tokenAdmitsOneMachineAndAllowsRetries() {
+        createCluster();
+        invite("one");
+        assertThat(requestJoin("one", "bravo", "10.0.0.2")).isEmpty();
+        var membersAfterJoin = members;
+
+        assertThat(requestJoin("one", "bravo", "10.0.0.2")).isEmpty();
+        assertThat(members).isEqualTo(membersAfterJoin);
+        assertThat(requestJoin("one", "charlie", "10.0.0.3")).get().asString().contains("used by bravo");
+        assertThat(requestJoin("one", "bravo", "10.0.0.3")).get().asString().contains("another machine");
+
+        now = START.plus(Duration.ofMinutes(61));
+        assertThat(requestJoin("one", "bravo", "10.0.0.2")).get().asString().contains("used by bravo");
+    }
+
+    @Test
+    void explainsWhyJoinIsRejected() {
+        createCluster();
+        invite("old");
+        now = START.plus(Duration.ofMinutes(61));
+        assertThat(requestJoin("old", "bravo", "10.0.0.2")).get().asString().contains("expired");
+        assertThat(requestJoin("foreign", "bravo", "10.0.0.2"))
+                .get()
+                .asString()
+                .contains("does not belong", "belay server add");
+        invite("good");
+        assertThat(requestJoin("good", "alpha", "10.0.0.2")).get().asString().contains("--name");
+        assertThat(requestJoin("good", "bravo", "10.0.0.1")).get().asString().contains("--address");
+        assertThat(
+                        submit(
+                                new MembershipInput.Join(
+                                        "good",
+                                        name("bravo"),
+                                        false,
+                                        "10.0.0.2",
+                                        Optional.of(name("alpha")),
+                                        Optional.of("alpha may run VMs"))))
+                .contains("alpha may run VMs");
+        assertThat(members.nodes()).hasSize(1);
+        assertThat(requestJoin("good", "bravo", "10.0.0.2")).isEmpty();
+    }
+
+    @Test
+    void rejectsInvitationBeforeClusterIsCreated() {
+        assertThat(submit(new MembershipInput.Invite("one")))
+                .get()
+                .asString()
+                .contains("in a moment");
+        assertThat(members).isEqualTo(MemberList.EMPTY);
+    }
+
+    private void createCluster() {
+        var founder = new Member(name("alpha"), false, "10.0.0.1", "alpha");
+        assertThat(submit(new MembershipInput.CreateCluster(founder))).isEmpty();
+        assertThat(submit(new MembershipInput.CreateCluster(founder))).isEmpty();
+        assertThat(members.nodes()).containsExactly(founder);
+    }
+
+    private void join(String name, boolean isWitness) {
+        var address = "10.0.0." + (members.nodes().size() + 1);
+        assertThat(join(name, isWitness, address, Optional.empty())).isEmpty();
+    }
+
+    private Optional<String> join(
+            String name, boolean isWitness, String address, Optional<String> replacedNode) {
+        var token = "token of " + name + " at " + address;
+        invite(token);
+        return submit(
+                new MembershipInput.Join(
+                        token,
+                        name(name),
+                        isWitness,
+                        address,
+                        replacedNode.map(ServerName::new),
+                        Optional.empty()));
+    }
+
+    private void invite(String tokenHash) {
+        assertThat(submit(new MembershipInput.Invite(tokenHash))).isEmpty();
+    }
+
+    private Optional<String> requestJoin(String tokenHash, String name, String address) {
+        return submit(
+                new MembershipInput.Join(
+                        tokenHash, name(name), false, address, Optional.empty(), Optional.empty()));
+    }
+
+    private List<String> voterIds() {
+        return members.nodes().stream().filter(Member::hasVote).map(Member::raftId).toList();
+    }
+
+    /** Why it was refused; empty: it was not. */
+    private Optional<String> submit(MembershipInput input) {
+        return switch (MembershipStateMachine.decide(members, now, input)) {
+            case Decision.Accepted<MembershipEvent, Void>(var events, _) -> {
+                events.forEach(event -> members = MembershipStateMachine.apply(members, event));
+                yield Optional.empty();
+            }
+            case Decision.Ignored<MembershipEvent, Void> _ -> Optional.empty();
+            case Decision.Rejected<MembershipEvent, Void>(_, var message) -> Optional.of(message);
+        };
+    }
+
+    private static ServerName name(String name) {
+        return new ServerName(name);
+    }
+}

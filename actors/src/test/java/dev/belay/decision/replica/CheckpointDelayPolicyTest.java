@@ -1,0 +1,106 @@
+package dev.belay.decision.replica;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import dev.belay.decision.replica.CheckpointDelayPolicy.Bounds;
+import dev.belay.decision.replica.CheckpointDelayPolicy.Sample;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.LongUnaryOperator;
+import org.junit.jupiter.api.Test;
+
+/** How often a VM in lockstep passes a checkpoint, with a budget of 400 ms. */
+class CheckpointDelayPolicyTest {
+    private static final Duration BUDGET = Duration.ofMillis(400);
+    private static final Bounds BOUNDS = new Bounds(Duration.ofMillis(100), Duration.ofSeconds(1));
+
+    private static Sample sample(int checkpoints, int onDemandCheckpoints, long pauseMillis) {
+        return new Sample(checkpoints, onDemandCheckpoints, Duration.ofMillis(pauseMillis));
+    }
+
+    private static Duration nextDelay(Duration delay, long pauseMillis) {
+        return CheckpointDelayPolicy.nextDelay(delay, sample(10, 0, pauseMillis), BUDGET, BOUNDS);
+    }
+
+    /**
+     * The delays that come up once it has settled.
+     *
+     * @param pauseForDelay of a guest, by the delay
+     */
+    private static Set<Long> steadyStateDelays(LongUnaryOperator pauseForDelay) {
+        var delay = BUDGET;
+        var delays = new HashSet<Long>();
+        for (var round = 0; round < 40; round++) {
+            delay = nextDelay(delay, pauseForDelay.applyAsLong(delay.toMillis()));
+            if (round >= 20) {
+                delays.add(delay.toMillis());
+            }
+        }
+        return delays;
+    }
+
+    /** Shorter pauses are for the guest to run, and not for more checkpoints. */
+    @Test
+    void usesFullBudgetWhenPausesAreShort() {
+        for (var pause : List.of(1, 5, 30, 50, 100, 200)) {
+            assertThat(steadyStateDelays(_ -> pause)).as("%d ms", pause).containsExactly(400L);
+        }
+        assertThat(nextDelay(Duration.ofMillis(190), 20)).isEqualTo(BUDGET);
+    }
+
+    @Test
+    void exceedsBudgetWhenPausesWouldStarveGuest() {
+        assertThat(steadyStateDelays(_ -> 300)).containsExactly(600L);
+        assertThat(steadyStateDelays(_ -> 900)).containsExactly(1000L);
+        assertThat(steadyStateDelays(delay -> delay * 3 / 4)).hasSize(1).allMatch(delay -> delay <= 1000);
+    }
+
+    @Test
+    void returnsToBudgetWhenPausesShrink() {
+        assertThat(nextDelay(Duration.ofMillis(600), 50)).isEqualTo(BUDGET);
+        assertThat(nextDelay(Duration.ofMillis(420), 200)).isEqualTo(BUDGET);
+    }
+
+    @Test
+    void ignoresSmallChangesInPause() {
+        var extendedDelay = Duration.ofMillis(600);
+        for (var pause = 260; pause <= 360; pause += 10) {
+            assertThat(nextDelay(extendedDelay, pause)).as("%d ms", pause).isEqualTo(extendedDelay);
+        }
+        assertThat(nextDelay(extendedDelay, 400)).isEqualTo(Duration.ofMillis(800));
+    }
+
+    @Test
+    void ignoresSampleWithTooFewCheckpoints() {
+        var smallSample = sample(CheckpointDelayPolicy.MIN_SAMPLE_SIZE - 1, 0, 900);
+        assertThat(CheckpointDelayPolicy.nextDelay(BUDGET, smallSample, BUDGET, BOUNDS)).isEqualTo(BUDGET);
+        var sufficientSample = sample(CheckpointDelayPolicy.MIN_SAMPLE_SIZE, 0, 900);
+        assertThat(CheckpointDelayPolicy.nextDelay(BUDGET, sufficientSample, BUDGET, BOUNDS)).isNotEqualTo(BUDGET);
+    }
+
+    @Test
+    void ignoresSampleWhenMostCheckpointsWereOnDemand() {
+        assertThat(CheckpointDelayPolicy.nextDelay(BUDGET, sample(10, 6, 350), BUDGET, BOUNDS)).isEqualTo(BUDGET);
+    }
+
+    @Test
+    void clampsBudgetToBounds() {
+        var withLargeBudget = CheckpointDelayPolicy.nextDelay(BUDGET, sample(10, 0, 200), Duration.ofSeconds(5), BOUNDS);
+        assertThat(withLargeBudget).isEqualTo(BOUNDS.longest());
+        var withSmallBudget = CheckpointDelayPolicy.nextDelay(BUDGET, sample(10, 0, 20), Duration.ofMillis(5), BOUNDS);
+        assertThat(withSmallBudget).isEqualTo(BOUNDS.shortest());
+    }
+
+    @Test
+    void rejectsZeroOrInvertedBounds() {
+        var oneSecond = Duration.ofSeconds(1);
+        for (var shortest : List.of(Duration.ZERO, oneSecond.plusNanos(1))) {
+            assertThatIllegalArgumentException().isThrownBy(() -> new Bounds(shortest, oneSecond));
+        }
+        var fixedBounds = new Bounds(oneSecond, oneSecond);
+        assertThat(CheckpointDelayPolicy.nextDelay(BUDGET, sample(10, 0, 50), BUDGET, fixedBounds)).isEqualTo(oneSecond);
+    }
+}

@@ -1,0 +1,516 @@
+package dev.belay.decision.replica;
+
+import static dev.belay.decision.Samples.E6;
+import static dev.belay.decision.Samples.E7;
+import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.GAMMA;
+import static dev.belay.decision.Samples.I1;
+import static dev.belay.decision.Samples.PAIR_ADDRESS;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
+import static dev.belay.decision.Samples.SPEC;
+import static dev.belay.decision.Samples.WEB;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.SyncStage;
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.ServerSideInvariants;
+import dev.belay.decision.Transition;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.VmInput.Cause;
+import dev.belay.decision.replica.ReplicaCommand.Terminate;
+import dev.belay.decision.replica.ReplicaCommand.PersistEpochFloor;
+import dev.belay.decision.replica.ReplicaCommand.Launch;
+import dev.belay.decision.replica.ReplicaCommand.NotifyEntity;
+import dev.belay.decision.replica.ReplicaState.CleaningUp;
+import dev.belay.decision.replica.ReplicaState.Syncing;
+import dev.belay.decision.replica.ReplicaState.Terminated;
+import dev.belay.decision.replica.ReplicaState.Starting;
+import dev.belay.decision.replica.ReplicaState.Stopping;
+import dev.belay.decision.replica.ReplicaState.Primary;
+import dev.belay.decision.replica.ReplicaState.Absent;
+import dev.belay.decision.replica.ReplicaState.Running;
+import dev.belay.decision.replica.ReplicaState.Phase;
+import dev.belay.model.Epoch;
+import dev.belay.model.PairAddress;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+class ReplicaStateMachineTest {
+    private static final RunRight OLDER_RUN_RIGHT =
+            new RunRight(WEB, E6, ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation());
+    private static final RunRight NEWER_RUN_RIGHT =
+            new RunRight(WEB, E8, ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation());
+
+    /** Of a pair in which this server has the second one. */
+    private static final RunRight REMOTE_PRIMARY = new RunRight(WEB, E6, GAMMA, I1);
+
+    private static final Epoch E9 = E8.next();
+    private static final VmInput.ReplicaStartFailed START_FAILED_REPORT =
+            new VmInput.ReplicaStartFailed(ALPHA_REPLICA, "no image", false, true);
+    private static final VmInput.ReplicaGone DIED_REPORT =
+            new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "signal 9");
+
+    private static ReplicaState stateOf(Epoch epochFloor, Phase phase) {
+        return new ReplicaState(WEB, epochFloor, phase);
+    }
+
+    /** With a live lease, and the hypervisor has what runs. */
+    private static ReplicaContext contextFor(ReplicaState state) {
+        return new ReplicaContext(true, state.phase() instanceof Running, Optional.empty());
+    }
+
+    private static ReplicaInput start(RunRight runRight) {
+        return new ReplicaInput.CommandReceived(new VmAction.StartReplica(runRight, SPEC, DiskHistory.HAS_RUN));
+    }
+
+    /** From one input to the next; the commands of the last. */
+    private static Transition<ReplicaState, ReplicaCommand> applyInputs(
+            ReplicaState initial, ReplicaInput... inputs) {
+        var transition = Transition.<ReplicaState, ReplicaCommand>of(initial);
+        for (var input : inputs) {
+            transition = ReplicaStateMachine.decide(transition.state(), contextFor(transition.state()), input);
+        }
+        return transition;
+    }
+
+    @Test
+    void persistsEpochFloorBeforeLaunch() {
+        assertThat(applyInputs(stateOf(E6, new Absent()), start(ALPHA_REPLICA)))
+                .isEqualTo(
+                        Transition.of(
+                                stateOf(E7, new Starting(ALPHA_REPLICA, Optional.empty())),
+                                new PersistEpochFloor(E7),
+                                new Launch(ALPHA_REPLICA, SPEC, DiskHistory.HAS_RUN)));
+    }
+
+    @Test
+    void doesNotStartSameEpochAgainAfterNodeRestart() {
+        // The process of the node is new, and adoption found nothing.
+        var transition = applyInputs(ReplicaState.of(WEB, E7), start(ALPHA_REPLICA));
+        assertThat(transition.state().phase()).isEqualTo(new Absent());
+        assertThat(transition.commands())
+                .singleElement()
+                .isInstanceOfSatisfying(
+                        NotifyEntity.class,
+                        notification -> assertThat(notification.report()).isInstanceOf(VmInput.ReplicaGone.class));
+    }
+
+    @Test
+    void reportsFailedStartOnlyAfterCleanup() {
+        var starting = applyInputs(stateOf(E6, new Absent()), start(ALPHA_REPLICA)).state();
+        var failed = applyInputs(starting, new ReplicaInput.StartFailed(ALPHA_REPLICA, "no image", false, true));
+        assertThat(failed.commands()).containsExactly(new Terminate(ALPHA_REPLICA, true));
+        var stuck = applyInputs(failed.state(), new ReplicaInput.StopFailed(ALPHA_REPLICA, "hangs"));
+        assertThat(stuck.commands()).isEmpty();
+        var retried = applyInputs(stuck.state(), start(ALPHA_REPLICA));
+        assertThat(retried.commands()).containsExactly(new Terminate(ALPHA_REPLICA, true));
+        var done = applyInputs(retried.state(), new ReplicaInput.StopCompleted(ALPHA_REPLICA));
+        assertThat(done.commands()).containsExactly(new NotifyEntity(START_FAILED_REPORT));
+        assertThat(applyInputs(done.state(), start(ALPHA_REPLICA)).commands()).containsExactly(new NotifyEntity(START_FAILED_REPORT));
+    }
+
+    @Test
+    void doesNotStartWithoutLease() {
+        var transition =
+                ReplicaStateMachine.decide(
+                        stateOf(E6, new Absent()),
+                        new ReplicaContext(false, false, Optional.empty()),
+                        start(ALPHA_REPLICA));
+        assertThat(transition.commands()).hasSize(2).first().isEqualTo(new PersistEpochFloor(E7));
+        assertThat(applyInputs(transition.state(), start(ALPHA_REPLICA)).commands())
+                .singleElement()
+                .isInstanceOfSatisfying(
+                        NotifyEntity.class,
+                        notification ->
+                                assertThat(notification.report())
+                                        .isInstanceOf(VmInput.ReplicaStartFailed.class));
+    }
+
+    @Test
+    void defersStopUntilStartCompletes() {
+        var starting =
+                applyInputs(
+                        stateOf(E6, new Absent()),
+                        start(ALPHA_REPLICA),
+                        new ReplicaInput.CommandReceived(new VmAction.StopReplica(ALPHA_REPLICA, true)));
+        assertThat(starting.commands()).containsExactly(new ReplicaCommand.CancelCopy(ALPHA_REPLICA));
+        var started = applyInputs(starting.state(), new ReplicaInput.Started(ALPHA_REPLICA, 5, "pid 1"));
+        assertThat(started.commands()).hasSize(2).last().isEqualTo(new Terminate(ALPHA_REPLICA, true));
+        assertThat(started.state().phase()).isEqualTo(new Stopping(ALPHA_REPLICA, true, true));
+    }
+
+    @Test
+    void stopThatArrivesBeforeStartPreventsLaunch() {
+        var stopping =
+                applyInputs(
+                        stateOf(E6, new Absent()),
+                        new ReplicaInput.CommandReceived(new VmAction.StopReplica(ALPHA_REPLICA, true)));
+        assertThat(stopping.commands()).containsExactly(new PersistEpochFloor(E7), new Terminate(ALPHA_REPLICA, true));
+        var done = applyInputs(stopping.state(), new ReplicaInput.StopCompleted(ALPHA_REPLICA));
+        assertThat(applyInputs(done.state(), start(ALPHA_REPLICA)).commands())
+                .isEqualTo(done.commands())
+                .noneMatch(Launch.class::isInstance);
+    }
+
+    @Test
+    void doesNotReportTerminationWhenStopFails() {
+        var stuck =
+                applyInputs(
+                        stateOf(E7, new Running(ALPHA_REPLICA, "pid 1", Optional.empty())),
+                        new ReplicaInput.CommandReceived(new VmAction.StopReplica(ALPHA_REPLICA, false)),
+                        new ReplicaInput.StopFailed(ALPHA_REPLICA, "hangs"));
+        assertThat(stuck.commands()).isEmpty();
+        assertThat(
+                        applyInputs(
+                                        stuck.state(),
+                                        new ReplicaInput.CommandReceived(
+                                                new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())))
+                                .commands())
+                .containsExactly(new Terminate(ALPHA_REPLICA, true));
+    }
+
+    @Test
+    void terminatesOlderOfTwoDiscoveredReplicas() {
+        var transition =
+                applyInputs(
+                        ReplicaState.of(WEB, E8),
+                        new ReplicaInput.Discovered(ALPHA_REPLICA, true, "pid 1"),
+                        new ReplicaInput.Discovered(NEWER_RUN_RIGHT, true, "pid 2"));
+        assertThat(transition.state().phase()).isEqualTo(new Running(NEWER_RUN_RIGHT, "pid 2", Optional.empty()));
+        assertThat(transition.commands()).contains(new Terminate(ALPHA_REPLICA, true));
+    }
+
+    @Test
+    void repeatsProblemReportWhenStatusIsQueried() {
+        var panicked = new VmInput.GuestPanicked(ALPHA_REPLICA);
+        var transition =
+                applyInputs(
+                        stateOf(E7, new Running(ALPHA_REPLICA, "pid 1", Optional.empty())),
+                        new ReplicaInput.ProblemDetected(ALPHA_REPLICA, panicked),
+                        new ReplicaInput.CommandReceived(new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())));
+        assertThat(transition.commands()).containsExactly(new NotifyEntity(panicked));
+    }
+
+    // ---- two servers
+
+    private static ReplicaState unpaired() {
+        return stateOf(E7, new Running(ALPHA_REPLICA, "pid 1", Optional.empty()));
+    }
+
+    private static ReplicaInput startSync(RunRight secondary) {
+        return new ReplicaInput.CommandReceived(new VmAction.StartSync(ALPHA_REPLICA, secondary, PAIR_ADDRESS));
+    }
+
+    @Test
+    void preparesSecondaryOnlyOncePerEpoch() {
+        var prepare =
+                new ReplicaInput.CommandReceived(
+                        new VmAction.PrepareSecondary(
+                                NEWER_RUN_RIGHT, REMOTE_PRIMARY, PairPurpose.LOCKSTEP, SPEC, DiskHistory.HAS_RUN));
+        var transition = applyInputs(stateOf(E7, new Absent()), prepare);
+        assertThat(transition.commands())
+                .containsExactly(
+                        new PersistEpochFloor(E8),
+                        new ReplicaCommand.Prepare(
+                                NEWER_RUN_RIGHT, REMOTE_PRIMARY, PairPurpose.LOCKSTEP, SPEC, DiskHistory.HAS_RUN));
+        var ready = applyInputs(transition.state(), new ReplicaInput.SecondaryPrepared(NEWER_RUN_RIGHT, REMOTE_PRIMARY, PAIR_ADDRESS));
+        assertThat(ready.commands())
+                .containsExactly(new NotifyEntity(new VmInput.SecondaryReady(NEWER_RUN_RIGHT, PAIR_ADDRESS)));
+        assertThat(applyInputs(ready.state(), prepare).commands()).isEqualTo(ready.commands());
+        assertThat(applyInputs(ReplicaState.of(WEB, E8), prepare).commands())
+                .singleElement()
+                .isInstanceOf(NotifyEntity.class);
+    }
+
+    /** A process that came up since knows no more than its hypervisor. */
+    @Test
+    void asksHypervisorWhetherSecondaryIsInLockstep() {
+        for (var address : List.of(Optional.of(PAIR_ADDRESS), Optional.<PairAddress>empty())) {
+            var secondary = stateOf(E7, runningAsSecondary(address));
+            var queried =
+                    applyInputs(
+                            secondary,
+                            new ReplicaInput.CommandReceived(new VmAction.AwaitSync(ALPHA_REPLICA, REMOTE_PRIMARY)));
+            assertThat(queried).isEqualTo(Transition.of(secondary, new ReplicaCommand.AwaitSync(ALPHA_REPLICA, REMOTE_PRIMARY)));
+            assertThat(applyInputs(secondary, new ReplicaInput.SecondaryInSync(ALPHA_REPLICA, REMOTE_PRIMARY)).commands())
+                    .containsExactly(new NotifyEntity(new VmInput.SyncConfirmed(REMOTE_PRIMARY, ALPHA_REPLICA)));
+        }
+    }
+
+    @Test
+    void doesNotConfirmLockstepWithUnrelatedPrimary() {
+        var otherPrimary = new RunRight(WEB, E9, REMOTE_PRIMARY.server(), REMOTE_PRIMARY.incarnation());
+        for (var state : List.of(unpaired(), stateOf(E7, runningAsSecondary(Optional.empty())))) {
+            for (var input :
+                    List.of(
+                            new ReplicaInput.CommandReceived(new VmAction.AwaitSync(ALPHA_REPLICA, otherPrimary)),
+                            new ReplicaInput.SecondaryInSync(ALPHA_REPLICA, otherPrimary))) {
+                assertThat(applyInputs(state, input)).isEqualTo(Transition.of(state));
+            }
+        }
+    }
+
+    private static Running runningAsSecondary(Optional<PairAddress> address) {
+        return new Running(ALPHA_REPLICA, "pid 1", Optional.empty(), new ReplicaState.Secondary(REMOTE_PRIMARY, address));
+    }
+
+    @Test
+    void persistsEpochFloorBeforeSync() {
+        assertThat(applyInputs(unpaired(), startSync(BETA_REPLICA)))
+                .isEqualTo(
+                        Transition.of(
+                                stateOf(
+                                        E8,
+                                        new Running(
+                                                ALPHA_REPLICA,
+                                                "pid 1",
+                                                Optional.empty(),
+                                                new Syncing(BETA_REPLICA, true))),
+                                new PersistEpochFloor(E8),
+                                new ReplicaCommand.Sync(ALPHA_REPLICA, BETA_REPLICA, PAIR_ADDRESS)));
+    }
+
+    @Test
+    void doesNotRestartFailedSync() {
+        var finished =
+                applyInputs(
+                        unpaired(),
+                        startSync(BETA_REPLICA),
+                        new ReplicaInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "no route", true));
+        assertThat(finished.commands())
+                .containsExactly(new NotifyEntity(new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "no route")));
+        assertThat(applyInputs(finished.state(), startSync(BETA_REPLICA)).commands())
+                .singleElement()
+                .isInstanceOfSatisfying(
+                        NotifyEntity.class,
+                        notification -> assertThat(notification.report()).isInstanceOf(VmInput.SyncFailed.class));
+    }
+
+    /** Its guest may stand still: that it is over is not said before it goes on. */
+    @Test
+    void keepsReportingLostPeerWhenFailedSyncCannotBeRolledBack() {
+        var syncFailed = new ReplicaInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "QEMU hangs", false);
+        var stuck = applyInputs(unpaired(), startSync(BETA_REPLICA), syncFailed);
+        var peerLostReport = new NotifyEntity(new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "QEMU hangs"));
+        assertThat(stuck.commands()).containsExactly(peerLostReport);
+        var queried =
+                applyInputs(
+                        stuck.state(),
+                        new ReplicaInput.CommandReceived(new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())));
+        assertThat(queried.commands()).containsExactly(peerLostReport);
+        var solo =
+                applyInputs(
+                        queried.state(),
+                        new ReplicaInput.CommandReceived(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)));
+        assertThat(solo.commands()).containsExactly(new ReplicaCommand.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
+        var finished = applyInputs(solo.state(), new ReplicaInput.WentSolo(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+        assertThat(finished.commands())
+                .containsExactly(new NotifyEntity(new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())));
+        assertThat(
+                        applyInputs(
+                                        finished.state(),
+                                        new ReplicaInput.CommandReceived(
+                                                new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())))
+                                .commands())
+                .isEmpty();
+    }
+
+    /** The order to raise was held up on its way, and the pair is given up. */
+    @Test
+    void doesNotSyncWithAbandonedSecondary() {
+        var transition =
+                applyInputs(
+                        unpaired(),
+                        new ReplicaInput.CommandReceived(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)),
+                        startSync(BETA_REPLICA));
+        assertThat(transition.commands()).noneMatch(ReplicaCommand.Sync.class::isInstance);
+        assertThat(transition.state().epochFloor()).isEqualTo(E8);
+    }
+
+    @Test
+    void staleGoSoloCommandDoesNotDissolveNewPair() {
+        var newSecondary = new RunRight(WEB, E9, BETA_REPLICA.server(), BETA_REPLICA.incarnation());
+        var transition =
+                applyInputs(
+                        unpaired(),
+                        startSync(newSecondary),
+                        new ReplicaInput.SyncCompleted(ALPHA_REPLICA, newSecondary, List.of()),
+                        new ReplicaInput.CommandReceived(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)));
+        assertThat(transition.commands())
+                .containsExactly(new NotifyEntity(new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())));
+        assertThat(((Running) transition.state().phase()).role()).isEqualTo(new Primary(newSecondary));
+    }
+
+    @Test
+    void killsReplicaThatRepeatedlyFailsToGoSolo() {
+        var transition =
+                applyInputs(
+                        unpaired(),
+                        startSync(BETA_REPLICA),
+                        new ReplicaInput.SyncCompleted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+        for (int attempt = 0; attempt < ReplicaPairing.MAX_ROLE_CHANGE_ATTEMPTS; attempt++) {
+            transition =
+                    applyInputs(
+                            transition.state(),
+                            new ReplicaInput.CommandReceived(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)));
+            assertThat(transition.commands())
+                    .containsExactly(new ReplicaCommand.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
+            transition = applyInputs(transition.state(), new ReplicaInput.GoSoloFailed(ALPHA_REPLICA, BETA_REPLICA, "no answer"));
+        }
+        assertThat(
+                        applyInputs(
+                                        transition.state(),
+                                        new ReplicaInput.CommandReceived(
+                                                new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)))
+                                .commands())
+                .containsExactly(new Terminate(ALPHA_REPLICA, true));
+    }
+
+    @Test
+    void peerLossDoesNotHideEarlierDiskFailure() {
+        var diskFailed = new VmInput.DiskFailed(ALPHA_REPLICA, "root", "I/O error");
+        var peerLost = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "silent");
+        var transition =
+                applyInputs(
+                        unpaired(),
+                        startSync(BETA_REPLICA),
+                        new ReplicaInput.SyncCompleted(ALPHA_REPLICA, BETA_REPLICA, List.of()),
+                        new ReplicaInput.ProblemDetected(ALPHA_REPLICA, diskFailed),
+                        new ReplicaInput.ProblemDetected(ALPHA_REPLICA, peerLost));
+        assertThat(transition.commands()).containsExactly(new NotifyEntity(peerLost));
+        var solo =
+                applyInputs(
+                        transition.state(),
+                        new ReplicaInput.CommandReceived(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)),
+                        new ReplicaInput.WentSolo(ALPHA_REPLICA, BETA_REPLICA, List.of()),
+                        new ReplicaInput.CommandReceived(new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())));
+        assertThat(solo.commands()).containsExactly(new NotifyEntity(diskFailed));
+    }
+
+    /** How far it is the hypervisor knows: it answers the same. */
+    @Test
+    void resumesSyncAfterNodeRestart() {
+        var transition =
+                applyInputs(
+                        ReplicaState.of(WEB, E8),
+                        new ReplicaInput.Discovered(ALPHA_REPLICA, true, "pid 1", new Syncing(BETA_REPLICA, false)),
+                        startSync(BETA_REPLICA));
+        assertThat(transition.commands())
+                .containsExactly(new ReplicaCommand.Sync(ALPHA_REPLICA, BETA_REPLICA, PAIR_ADDRESS));
+    }
+
+    // ---- every state with every input
+
+    private static Phase runningWithLostPeer(ReplicaState.PairRole role) {
+        return new Running(
+                ALPHA_REPLICA,
+                "pid 1",
+                Optional.of(new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "silent")),
+                role);
+    }
+
+    static Stream<ReplicaState> states() {
+        var stop = new VmAction.StopReplica(ALPHA_REPLICA, true);
+        var phases =
+                List.of(
+                        new Starting(ALPHA_REPLICA, Optional.empty()),
+                        new Starting(ALPHA_REPLICA, Optional.of(stop)),
+                        new Running(ALPHA_REPLICA, "pid 1", Optional.empty()),
+                        new Running(ALPHA_REPLICA, "pid 1", Optional.of(new VmInput.GuestPanicked(ALPHA_REPLICA))),
+                        runningWithLostPeer(new Syncing(BETA_REPLICA, true)),
+                        runningWithLostPeer(new Syncing(BETA_REPLICA, false)),
+                        runningWithLostPeer(new Primary(BETA_REPLICA)),
+                        runningWithLostPeer(new ReplicaState.Secondary(REMOTE_PRIMARY, Optional.empty())),
+                        runningWithLostPeer(new ReplicaState.Secondary(REMOTE_PRIMARY, Optional.of(PAIR_ADDRESS))),
+                        runningWithLostPeer(new ReplicaState.GoingSolo(BETA_REPLICA, 1, true)),
+                        runningWithLostPeer(new ReplicaState.GoingSolo(BETA_REPLICA, 1, false)),
+                        runningWithLostPeer(new ReplicaState.GoingSolo(BETA_REPLICA, ReplicaPairing.MAX_ROLE_CHANGE_ATTEMPTS, false)),
+                        new Stopping(ALPHA_REPLICA, true, true),
+                        new Stopping(ALPHA_REPLICA, false, true),
+                        new Stopping(ALPHA_REPLICA, true, false),
+                        new CleaningUp(ALPHA_REPLICA, START_FAILED_REPORT, true),
+                        new CleaningUp(ALPHA_REPLICA, START_FAILED_REPORT, false),
+                        new Terminated(ALPHA_REPLICA, DIED_REPORT),
+                        new Terminated(ALPHA_REPLICA, START_FAILED_REPORT));
+        var states = new ArrayList<ReplicaState>();
+        for (var epochFloor : List.of(Epoch.NONE, E6, E7, E8)) {
+            states.add(stateOf(epochFloor, new Absent()));
+        }
+        phases.forEach(phase -> states.add(stateOf(E7, phase)));
+        phases.forEach(phase -> states.add(stateOf(E8, phase)));
+        // Found by a process that knows no floor.
+        states.add(stateOf(Epoch.NONE, new Running(ALPHA_REPLICA, "pid 1", Optional.empty())));
+        return states.stream();
+    }
+
+    static List<ReplicaInput> inputs() {
+        var inputs = new ArrayList<ReplicaInput>();
+        for (var runRight : List.of(OLDER_RUN_RIGHT, ALPHA_REPLICA, NEWER_RUN_RIGHT)) {
+            for (boolean flag : List.of(true, false)) {
+                inputs.add(new ReplicaInput.CommandReceived(new VmAction.StopReplica(runRight, flag)));
+                inputs.add(new ReplicaInput.Discovered(runRight, flag, "found"));
+                inputs.add(new ReplicaInput.StartFailed(runRight, "why", flag, !flag));
+            }
+            for (var peer : List.of(REMOTE_PRIMARY, BETA_REPLICA)) {
+                inputs.add(
+                        new ReplicaInput.CommandReceived(
+                                new VmAction.PrepareSecondary(
+                                        runRight, peer, PairPurpose.LOCKSTEP, SPEC, DiskHistory.HAS_RUN)));
+                inputs.add(new ReplicaInput.SecondaryPrepared(runRight, peer, PAIR_ADDRESS));
+                inputs.add(new ReplicaInput.CommandReceived(new VmAction.AwaitSync(runRight, peer)));
+                inputs.add(new ReplicaInput.SecondaryInSync(runRight, peer));
+                inputs.add(
+                        new ReplicaInput.CommandReceived(
+                                new VmAction.StartSync(runRight, peer, PAIR_ADDRESS)));
+                inputs.add(new ReplicaInput.SyncProgressed(runRight, peer, SyncStage.DISKS, 50));
+                inputs.add(new ReplicaInput.SyncCompleted(runRight, peer, List.of()));
+                inputs.add(new ReplicaInput.SyncFailed(runRight, peer, "why", true));
+                inputs.add(new ReplicaInput.SyncFailed(runRight, peer, "why", false));
+                inputs.add(new ReplicaInput.CommandReceived(new VmAction.GoSolo(runRight, peer)));
+                inputs.add(new ReplicaInput.CommandReceived(new VmAction.BorrowDisks(runRight, peer)));
+                inputs.add(
+                        new ReplicaInput.CommandReceived(new VmAction.ForceCheckpoint(runRight, peer, true)));
+                inputs.add(new ReplicaInput.WentSolo(runRight, peer, List.of()));
+                inputs.add(new ReplicaInput.GoSoloFailed(runRight, peer, "why"));
+                inputs.add(
+                        new ReplicaInput.ProblemDetected(
+                                runRight, new VmInput.PeerLost(runRight, peer, "silent")));
+                inputs.add(new ReplicaInput.Discovered(runRight, true, "found", new Syncing(peer, false)));
+            }
+            inputs.add(start(runRight));
+            inputs.add(new ReplicaInput.CommandReceived(new VmAction.CheckRunning(runRight, SPEC.level())));
+            inputs.add(new ReplicaInput.CommandReceived(new VmAction.CheckGuestHealth(runRight)));
+            inputs.add(new ReplicaInput.Started(runRight, 5, "pid 1"));
+            inputs.add(new ReplicaInput.StartedAndExited(runRight, "exit 1"));
+            inputs.add(new ReplicaInput.StopCompleted(runRight));
+            inputs.add(new ReplicaInput.StopFailed(runRight, "hangs"));
+            for (var cause : Cause.values()) {
+                inputs.add(new ReplicaInput.Exited(runRight, cause, "gone"));
+            }
+            inputs.add(new ReplicaInput.ProblemDetected(runRight, new VmInput.GuestPanicked(runRight)));
+        }
+        return inputs;
+    }
+
+    @ParameterizedTest
+    @MethodSource("states")
+    void invariantsHoldForEveryStateAndInput(ReplicaState state) {
+        for (boolean hasLease : List.of(true, false)) {
+            for (boolean isRunning : List.of(true, false)) {
+                var context = new ReplicaContext(hasLease, isRunning, Optional.of("it panics"));
+                for (var input : inputs()) {
+                    ServerSideInvariants.check(state, context, input, ReplicaStateMachine.decide(state, context, input));
+                }
+            }
+        }
+    }
+}

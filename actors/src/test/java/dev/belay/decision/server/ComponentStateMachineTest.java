@@ -1,0 +1,159 @@
+package dev.belay.decision.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Component;
+import dev.belay.decision.Component.Health;
+import dev.belay.decision.Component.Kind;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** When it is told that a part of a server got worse or better. */
+class ComponentStateMachineTest {
+    private static final int RECOVERY_POLLS = ComponentStateMachine.RECOVERY_POLLS;
+
+    private ComponentStateMachine stateMachine = ComponentStateMachine.INITIAL;
+
+    private static Component component(Kind kind, Health health) {
+        return new Component(kind, "it", health, health == Health.HEALTHY ? "" : "why");
+    }
+
+    private void submitReadings(Kind kind, Health health, int polls) {
+        for (int poll = 0; poll < polls; poll++) {
+            stateMachine = stateMachine.onReadings(List.of(component(kind, health)));
+        }
+    }
+
+    private void simulateSensorTimeouts(int polls) {
+        for (int poll = 1; poll <= polls; poll++) {
+            stateMachine = stateMachine.onSensorTimeout(poll);
+        }
+    }
+
+    private Health reportedHealth() {
+        return stateMachine.reportedComponents().getFirst().health();
+    }
+
+    @Test
+    void reportsInitialReadingsImmediately() {
+        submitReadings(Kind.UPLINK, Health.UNKNOWN, 1);
+        assertThat(reportedHealth()).isEqualTo(Health.UNKNOWN);
+        submitReadings(Kind.UPLINK, Health.HEALTHY, 1);
+        assertThat(reportedHealth()).isEqualTo(Health.HEALTHY);
+    }
+
+    @Test
+    void reportsUplinkFailureImmediately() {
+        submitReadings(Kind.UPLINK, Health.HEALTHY, 5);
+        submitReadings(Kind.UPLINK, Health.FAILED, 1);
+        assertThat(reportedHealth()).isEqualTo(Health.FAILED);
+    }
+
+    @Test
+    void reportsOverheatingOnlyWhenSustained() {
+        submitReadings(Kind.TEMPERATURE, Health.HEALTHY, 1);
+        submitReadings(Kind.TEMPERATURE, Health.FAILED, ComponentStateMachine.HOT_POLLS_THRESHOLD - 1);
+        assertThat(reportedHealth()).isEqualTo(Health.HEALTHY);
+        submitReadings(Kind.TEMPERATURE, Health.HEALTHY, 1);
+        submitReadings(Kind.TEMPERATURE, Health.FAILED, ComponentStateMachine.HOT_POLLS_THRESHOLD);
+        assertThat(reportedHealth()).isEqualTo(Health.FAILED);
+    }
+
+    @Test
+    void recoversAfterConsecutiveHealthyPolls() {
+        submitReadings(Kind.UPLINK, Health.FAILED, 1);
+        submitReadings(Kind.UPLINK, Health.HEALTHY, RECOVERY_POLLS - 1);
+        submitReadings(Kind.UPLINK, Health.FAILED, 1);
+        submitReadings(Kind.UPLINK, Health.HEALTHY, RECOVERY_POLLS - 1);
+        assertThat(reportedHealth()).isEqualTo(Health.FAILED);
+        submitReadings(Kind.UPLINK, Health.HEALTHY, 1);
+        assertThat(reportedHealth()).isEqualTo(Health.HEALTHY);
+    }
+
+    @Test
+    void recoveryTimeDoublesWithEachFailure() {
+        for (int polls = RECOVERY_POLLS; polls <= 4 * RECOVERY_POLLS; polls *= 2) {
+            submitReadings(Kind.UPLINK, Health.FAILED, 1);
+            submitReadings(Kind.UPLINK, Health.HEALTHY, polls - 1);
+            assertThat(reportedHealth()).isEqualTo(Health.FAILED);
+            submitReadings(Kind.UPLINK, Health.HEALTHY, 1);
+            assertThat(reportedHealth()).isEqualTo(Health.HEALTHY);
+        }
+    }
+
+    @Test
+    void recoveryTimeIsCapped() {
+        stateMachine = ComponentStateMachine.withMaxRecoveryPolls(RECOVERY_POLLS + 10);
+        for (int polls : new int[] {RECOVERY_POLLS, RECOVERY_POLLS + 10, RECOVERY_POLLS + 10}) {
+            submitReadings(Kind.UPLINK, Health.FAILED, 1);
+            submitReadings(Kind.UPLINK, Health.HEALTHY, polls - 1);
+            assertThat(reportedHealth()).isEqualTo(Health.FAILED);
+            submitReadings(Kind.UPLINK, Health.HEALTHY, 1);
+            assertThat(reportedHealth()).isEqualTo(Health.HEALTHY);
+        }
+    }
+
+    @Test
+    void recoveryTimeResetsAfterLongHealthyPeriod() {
+        for (int failure = 0; failure < 20; failure++) {
+            submitReadings(Kind.UPLINK, Health.FAILED, 1);
+            submitReadings(Kind.UPLINK, Health.HEALTHY, RECOVERY_POLLS << ComponentStateMachine.MAX_DOUBLINGS);
+            assertThat(reportedHealth()).as("no wait is longer").isEqualTo(Health.HEALTHY);
+        }
+        submitReadings(Kind.UPLINK, Health.HEALTHY, RECOVERY_POLLS << ComponentStateMachine.MAX_DOUBLINGS);
+        submitReadings(Kind.UPLINK, Health.FAILED, 1);
+        submitReadings(Kind.UPLINK, Health.HEALTHY, RECOVERY_POLLS);
+        assertThat(reportedHealth()).isEqualTo(Health.HEALTHY);
+    }
+
+    @Test
+    void healthBecomesUnknownAfterSensorTimeouts() {
+        submitReadings(Kind.MEMORY, Health.HEALTHY, 1);
+        simulateSensorTimeouts(ComponentStateMachine.MISSED_POLLS_THRESHOLD - 1);
+        assertThat(reportedHealth()).isEqualTo(Health.HEALTHY);
+        simulateSensorTimeouts(ComponentStateMachine.MISSED_POLLS_THRESHOLD);
+        assertThat(reportedHealth()).isEqualTo(Health.UNKNOWN);
+    }
+
+    @Test
+    void unresponsiveDiskCountsAsFailed() {
+        submitReadings(Kind.DISK, Health.HEALTHY, 1);
+        simulateSensorTimeouts(ComponentStateMachine.MISSED_POLLS_THRESHOLD - 1);
+        assertThat(reportedHealth()).isEqualTo(Health.HEALTHY);
+        stateMachine = stateMachine.onSensorTimeout(ComponentStateMachine.MISSED_POLLS_THRESHOLD);
+        assertThat(reportedHealth()).isEqualTo(Health.FAILED);
+    }
+
+    @Test
+    void unknownReadingsDoNotClearUnhealthyStatus() {
+        submitReadings(Kind.DRIVE, Health.DEGRADED, 1);
+        submitReadings(Kind.DRIVE, Health.UNKNOWN, 10 * RECOVERY_POLLS);
+        assertThat(reportedHealth()).isEqualTo(Health.DEGRADED);
+    }
+
+    @Test
+    void stopsReportingFailedComponentSomeTimeAfterItsRemoval() {
+        submitReadings(Kind.DRIVE, Health.FAILED, 1);
+        for (int poll = 1; poll < RECOVERY_POLLS; poll++) {
+            stateMachine = stateMachine.onReadings(List.of());
+        }
+        assertThat(reportedHealth()).isEqualTo(Health.FAILED);
+        assertThat(stateMachine.onReadings(List.of()).reportedComponents()).isEmpty();
+    }
+
+    @Test
+    void keepsFirstReasonWhileHealthIsUnchanged() {
+        stateMachine = stateMachine.onReadings(List.of(new Component(Kind.MEMORY, "mc0", Health.DEGRADED, "12")));
+        stateMachine = stateMachine.onReadings(List.of(new Component(Kind.MEMORY, "mc0", Health.DEGRADED, "13")));
+        assertThat(stateMachine.reportedComponents()).extracting(Component::reason).containsExactly("12");
+    }
+
+    @Test
+    void reportsLowSpaceWarningForHealthyDisk() {
+        for (var reason : List.of("", "less than a tenth of it is free", "")) {
+            stateMachine = stateMachine.onReadings(List.of(new Component(Kind.DISK, "/srv", Health.HEALTHY, reason)));
+
+            assertThat(stateMachine.reportedComponents()).extracting(Component::reason).containsExactly(reason);
+        }
+    }
+}

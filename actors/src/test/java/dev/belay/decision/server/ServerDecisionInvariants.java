@@ -1,0 +1,90 @@
+package dev.belay.decision.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.model.Incarnation;
+
+/** What holds of each decision about a server, whatever led to it. */
+public final class ServerDecisionInvariants {
+    private ServerDecisionInvariants() {}
+
+    public static void check(
+            ServerState before, ServerInput input, Accepted<ServerEvent, ServerAction> decision) {
+        var state = before;
+        boolean hasFencingProof = before instanceof ServerState.Fenced;
+        for (var event : decision.events()) {
+            var currentIncarnation = incarnation(state);
+            state = ServerEventApplier.apply(state, event);
+            switch (event) {
+                case ServerEvent.ServerAdmitted(_, var server) -> {
+                    assertThat(server.incarnation()).isEqualTo(currentIncarnation.next());
+                    assertThat(currentIncarnation.equals(Incarnation.NONE) || hasFencingProof)
+                            .as("%s is succeeded unproved", currentIncarnation)
+                            .isTrue();
+                    assertThat(input)
+                            .isInstanceOfSatisfying(
+                                    ServerInput.Join.class,
+                                    join -> {
+                                        assertThat(join.cleanedUp()).isTrue();
+                                        assertThat(join.lastIncarnation()).isEqualTo(currentIncarnation);
+                                    });
+                }
+                case ServerEvent.FencingProved(_, var incarnation, _) -> {
+                    assertThat(incarnation).isEqualTo(currentIncarnation);
+                    assertThat(isFencingProof(input, currentIncarnation)).as("%s proves %s", input, currentIncarnation).isTrue();
+                    hasFencingProof = true;
+                }
+                case ServerEvent.FencingProofVoided(_, var incarnation, _) -> {
+                    assertThat(incarnation).isEqualTo(currentIncarnation);
+                    assertThat(hasFencingProof).isTrue();
+                    hasFencingProof = false;
+                }
+                case ServerEvent.ServerFenced(_, _, var incarnation, _) ->
+                        assertThat(incarnation).isEqualTo(currentIncarnation);
+                default -> assertThat(incarnation(state)).isEqualTo(currentIncarnation);
+            }
+        }
+        for (var action : decision.actions()) {
+            checkAdmission(state, input, action);
+        }
+    }
+
+    /** Whoever else it reaches does not take it, so no two machines live as one incarnation. */
+    private static void checkAdmission(ServerState after, ServerInput input, ServerAction action) {
+        if (action instanceof ServerAction.NotifyAdmitted(var admittedServer)) {
+            assertThat(after)
+                    .isInstanceOfSatisfying(
+                            ServerState.Live.class,
+                            live -> assertThat(live.server()).isEqualTo(admittedServer));
+            assertThat(input)
+                    .isInstanceOfSatisfying(
+                            ServerInput.Join.class,
+                            join -> {
+                                assertThat(admittedServer.admits(join.bootId(), join.terms()))
+                                        .as("%s is for %s", admittedServer, join)
+                                        .isTrue();
+                                assertThat(admittedServer.admits("boot-other", join.terms())).isFalse();
+                            });
+        }
+    }
+
+    private static boolean isFencingProof(ServerInput input, Incarnation incarnation) {
+        return switch (input) {
+            case ServerInput.LeaseExpired(var expiredIncarnation, _, _, _) -> expiredIncarnation.equals(incarnation);
+            case ServerInput.FenceAgentFinished(var fencedIncarnation, var isPoweredOff, _) ->
+                    isPoweredOff && fencedIncarnation.equals(incarnation);
+            case ServerInput.SignedOff(var signedOffIncarnation) -> signedOffIncarnation.equals(incarnation);
+            case ServerInput.ConfirmOff(var confirmedIncarnation, var isReachable) ->
+                    !isReachable && confirmedIncarnation.equals(incarnation);
+            case ServerInput.Join join -> join.cleanedUp() && join.lastIncarnation().equals(incarnation);
+            default -> false;
+        };
+    }
+
+    public static Incarnation incarnation(ServerState state) {
+        return state instanceof ServerState.Registered registered
+                ? registered.server().incarnation()
+                : Incarnation.NONE;
+    }
+}

@@ -1,0 +1,239 @@
+package dev.belay.decision.server;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.E7;
+import static dev.belay.decision.Samples.I1;
+import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.NO_CARRIER;
+import static dev.belay.decision.Samples.OTHER_QEMU;
+import static dev.belay.decision.Samples.QEMU;
+import static dev.belay.decision.Samples.LEASE_TERMS;
+import static dev.belay.decision.Samples.WEB;
+import static dev.belay.decision.Samples.applyServerEvents;
+import static dev.belay.decision.server.ServerStateMachineTest.FENCED;
+import static dev.belay.decision.server.ServerStateMachineTest.FENCING;
+import static dev.belay.decision.server.ServerStateMachineTest.LIVE;
+import static dev.belay.decision.server.ServerStateMachineTest.SERVER;
+import static dev.belay.decision.server.ServerStateMachineTest.join;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.FencingProof;
+import dev.belay.decision.QemuInfo;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.server.ServerState.Fenced;
+import dev.belay.decision.server.ServerState.Reservation;
+import dev.belay.model.VmName;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** What proves that nothing of a server runs, what voids that, and what a join tells besides. */
+class ServerFencingProofTest {
+    private static final ServerInput AGENT_CONFIRMED_OFF = new ServerInput.FenceAgentFinished(I2, true, "off");
+    private static final ServerInput OPERATOR_CONFIRMED_OFF = new ServerInput.ConfirmOff(I2, false);
+
+    private static Fenced fencedBy(FencingProof.Kind kind) {
+        return new Fenced(SERVER, new FencingProof(kind, "why", AT), FailureHistory.NONE);
+    }
+
+    private static Decision<ServerEvent, ServerAction> decide(
+            ServerState state, ServerInput input) {
+        return ServerStateMachine.decide(ALPHA, state, AT, input);
+    }
+
+    private static Accepted<ServerEvent, ServerAction> decideAccepted(ServerState state, ServerInput input) {
+        return (Accepted<ServerEvent, ServerAction>) decide(state, input);
+    }
+
+    private static ServerInput.Join joinWithQemu(boolean isCleanedUp, QemuInfo qemu) {
+        return new ServerInput.Join("boot-b", 4096, I2, isCleanedUp, LEASE_TERMS, Optional.of(qemu));
+    }
+
+    /** A lease that is over proves nothing about one of two in lockstep (safety.md 14). */
+    @Nested
+    class AfterLeaseExpiry {
+        @Test
+        void recordsFenceAgentConfirmation() {
+            assertThat(decideAccepted(FENCED, AGENT_CONFIRMED_OFF).events())
+                    .containsExactly(
+                            new ServerEvent.FencingProved(
+                                    AT, I2, new FencingProof(FencingProof.Kind.AGENT, "off", AT)));
+        }
+
+        @Test
+        void recordsOperatorConfirmation() {
+            assertThat(decideAccepted(FENCED, OPERATOR_CONFIRMED_OFF).events())
+                    .containsExactly(
+                            new ServerEvent.FencingProved(
+                                    AT,
+                                    I2,
+                                    new FencingProof(
+                                            FencingProof.Kind.PERSON,
+                                            "an operator confirmed that the server is powered off",
+                                            AT)));
+        }
+
+        @Test
+        void ignoresFailedOrStaleFenceAgentResult() {
+            assertThat(decide(FENCED, new ServerInput.FenceAgentFinished(I2, false, "no answer")))
+                    .isInstanceOf(Ignored.class);
+            assertThat(decide(FENCED, new ServerInput.FenceAgentFinished(I1, true, "off")))
+                    .isInstanceOf(Ignored.class);
+        }
+
+        @ParameterizedTest
+        @EnumSource(names = {"AGENT", "PERSON"})
+        void ignoresSecondPowerOffConfirmation(FencingProof.Kind kind) {
+            assertThat(decide(fencedBy(kind), AGENT_CONFIRMED_OFF)).isInstanceOf(Ignored.class);
+            assertThat(decide(fencedBy(kind), OPERATOR_CONFIRMED_OFF)).isInstanceOf(Ignored.class);
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"AGENT,fence agent", "PERSON,operator"})
+    void joinRequestVoidsProofByPowerOff(FencingProof.Kind kind, String confirmedBy) {
+        assertThat(decideAccepted(fencedBy(kind), join("boot-b", I2, false)).events())
+                .singleElement()
+                .isInstanceOfSatisfying(
+                        ServerEvent.FencingProofVoided.class,
+                        voided -> assertThat(voided.reason()).contains(confirmedBy));
+    }
+
+    /** It was waited out on the waiter's own clock: that somebody speaks late changes nothing. */
+    @Test
+    void joinRequestDoesNotVoidProofByLeaseExpiry() {
+        assertThat(decide(FENCED, join("boot-b", I2, false)))
+                .isEqualTo(
+                        new Accepted<>(
+                                List.of(), List.of(new ServerAction.RequestCleanup(ALPHA, I2, true))));
+    }
+
+    @Test
+    void ignoresConfirmationFromFenceAgentThatAlreadyFailed() {
+        var failed =
+                applyServerEvents(
+                        FENCING,
+                        decideAccepted(FENCING, new ServerInput.FenceAgentFinished(I2, false, "no")).events());
+
+        assertThat(decide(failed, AGENT_CONFIRMED_OFF)).isInstanceOf(Ignored.class);
+        assertThat(decideAccepted(FENCING, AGENT_CONFIRMED_OFF).events())
+                .containsExactly(
+                        new ServerEvent.FencingProved(
+                                AT, I2, new FencingProof(FencingProof.Kind.AGENT, "off", AT)));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"boot-b,CLEANED", "boot-c,REBOOTED"})
+    void rejoinAfterCleanupProvesFencingOfPreviousIncarnation(String bootId, FencingProof.Kind kind) {
+        var decision = decideAccepted(LIVE, join(bootId, I2, true));
+
+        assertThat(decision.events())
+                .filteredOn(ServerEvent.FencingProved.class::isInstance)
+                .singleElement()
+                .extracting(event -> ((ServerEvent.FencingProved) event).proof().kind())
+                .isEqualTo(kind);
+        assertThat(decision.actions())
+                .as("its VMs wait for it")
+                .filteredOn(ServerAction.NotifyVm.class::isInstance)
+                .singleElement()
+                .extracting(action -> ((ServerAction.NotifyVm) action).notification())
+                .isInstanceOfSatisfying(
+                        VmInput.FenceProved.class,
+                        proved -> {
+                            assertThat(proved.incarnation()).isEqualTo(I2);
+                            assertThat(proved.proof().kind()).isEqualTo(kind);
+                        });
+    }
+
+    @Nested
+    class StatusReports {
+        private final ServerInput.ComponentsReported report =
+                new ServerInput.ComponentsReported(I2, List.of(NO_CARRIER));
+
+        @Test
+        void storesComponentsOnlyWhenChanged() {
+            var decision = decideAccepted(LIVE, report);
+
+            assertThat(decision.events())
+                    .containsExactly(new ServerEvent.ComponentsChanged(AT, List.of(NO_CARRIER)));
+            assertThat(isIgnored(applyServerEvents(LIVE, decision.events()), report)).isTrue();
+        }
+
+        @Test
+        void storesMissingPrerequisitesOnlyWhenChanged() {
+            var prerequisitesReport = new ServerInput.MissingPrerequisitesReported(I2, Map.of(WEB, "no bridge 'br7'"));
+            var decision = decideAccepted(LIVE, prerequisitesReport);
+
+            assertThat(decision.events())
+                    .containsExactly(new ServerEvent.MissingPrerequisitesChanged(AT, prerequisitesReport.missingPrerequisites()));
+            assertThat(isIgnored(applyServerEvents(LIVE, decision.events()), prerequisitesReport)).isTrue();
+            assertThat(isIgnored(LIVE, new ServerInput.MissingPrerequisitesReported(I1, prerequisitesReport.missingPrerequisites()))).isTrue();
+        }
+
+        @Test
+        void ignoresReportFromAnotherIncarnation() {
+            assertThat(isIgnored(LIVE, new ServerInput.ComponentsReported(I1, report.components())))
+                    .isTrue();
+        }
+
+        private static boolean isIgnored(ServerState state, ServerInput input) {
+            return decide(state, input) instanceof Ignored;
+        }
+    }
+
+    @Nested
+    class OnJoin {
+        @Test
+        void recordsQemuOnAdmission() {
+            assertThat(decideAccepted(LIVE, joinWithQemu(true, OTHER_QEMU)).events())
+                    .contains(new ServerEvent.QemuReported(AT, OTHER_QEMU));
+        }
+
+        @Test
+        void recordsQemuAgainOnlyWhenChanged() {
+            assertThat(decideAccepted(LIVE, joinWithQemu(false, OTHER_QEMU)).events())
+                    .containsExactly(new ServerEvent.QemuReported(AT, OTHER_QEMU));
+            assertThat(decideAccepted(LIVE, joinWithQemu(false, QEMU)).events()).isEmpty();
+        }
+
+        @Test
+        void resendsReservationsSortedByVmName() {
+            var reservation = new Reservation(E7, MEMORY_MIB);
+            var names = List.of(new VmName("a"), new VmName("b"), new VmName("c"), new VmName("d"));
+            var live =
+                    ServerStateMachineTest.live(
+                            Map.of(
+                                    names.get(3),
+                                    reservation,
+                                    names.get(1),
+                                    reservation,
+                                    names.get(0),
+                                    reservation,
+                                    names.get(2),
+                                    reservation));
+
+            assertThat(decideAccepted(live, join("boot-b", I2, false)).actions())
+                    .filteredOn(ServerAction.NotifyVm.class::isInstance)
+                    .extracting(action -> ((ServerAction.NotifyVm) action).vm())
+                    .containsExactlyElementsOf(names);
+        }
+    }
+
+    @Test
+    void allMemoryCanBeReserved() {
+        var emptyServer = ServerStateMachineTest.live(Map.of());
+
+        assertThat(decideAccepted(emptyServer, new ServerInput.Reserve(WEB, E7, 4096)).events())
+                .containsExactly(new ServerEvent.MemoryReserved(AT, WEB, E7, 4096));
+    }
+}

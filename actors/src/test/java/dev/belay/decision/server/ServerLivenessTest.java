@@ -1,0 +1,321 @@
+package dev.belay.decision.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Evidence;
+import dev.belay.decision.server.ServerLiveness.ConnectResult;
+import dev.belay.decision.server.ServerLiveness.Timeouts;
+import dev.belay.decision.server.ServerLiveness.Moment;
+import dev.belay.decision.server.ServerLiveness.Verdict;
+import dev.belay.model.ServerName;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
+
+class ServerLivenessTest {
+    private static final Timeouts TIMEOUTS =
+            new Timeouts(Duration.ofMillis(300), Duration.ofMillis(2500), Duration.ofSeconds(15));
+    private static final ServerName ALPHA = new ServerName("alpha");
+
+    /** A history, told in milliseconds. */
+    private static final class Timeline {
+        private ServerLiveness liveness = ServerLiveness.initial(moment(0));
+
+        static Timeline ofHealthyServer() {
+            return new Timeline()
+                    .heartbeats(0, true)
+                    .probe(0, ConnectResult.ANSWERED, ConnectResult.SILENT);
+        }
+
+        Timeline heartbeats(long at, boolean hasHeartbeats) {
+            liveness = liveness.withHeartbeatStatus(hasHeartbeats, moment(at));
+            return this;
+        }
+
+        Timeline probe(long at, ConnectResult nodeResult, ConnectResult replicaResult) {
+            liveness = liveness.withProbeResults(nodeResult, replicaResult, moment(at));
+            return this;
+        }
+
+        /** The same again and again, every 100 ms. */
+        Timeline probeRepeatedly(long from, long to, ConnectResult nodeResult, ConnectResult replicaResult) {
+            for (long at = from; at <= to; at += 100) {
+                probe(at, nodeResult, replicaResult);
+            }
+            return this;
+        }
+
+        Class<? extends Verdict> verdictAt(long at) {
+            return liveness.evaluate(Duration.ofMillis(at), true, TIMEOUTS).getClass();
+        }
+
+        Class<? extends Verdict> verdictWithoutVmsAt(long at) {
+            return liveness.evaluate(Duration.ofMillis(at), false, TIMEOUTS).getClass();
+        }
+
+        List<String> evidence() {
+            return liveness.evidence(ALPHA, "witness").stream().map(Evidence::description).toList();
+        }
+    }
+
+    private static Moment moment(long millis) {
+        return new Moment(Duration.ofMillis(millis), Instant.ofEpochMilli(millis));
+    }
+
+    @Test
+    void serverWithHeartbeatsIsHealthyUnlessBothPortsAreClosed() {
+        for (var nodeResult : ConnectResult.values()) {
+            for (var replicaResult : ConnectResult.values()) {
+                if (nodeResult == ConnectResult.REFUSED && replicaResult == ConnectResult.REFUSED) {
+                    continue;
+                }
+                assertThat(Timeline.ofHealthyServer().probeRepeatedly(1000, 60_000, nodeResult, replicaResult).verdictAt(60_000))
+                        .as("%s %s", nodeResult, replicaResult)
+                        .isEqualTo(Verdict.Healthy.class);
+            }
+        }
+    }
+
+    @Nested
+    class WhenBothPortsRefuseConnections {
+        @Test
+        void isLostAfterSecondProbeEvenBeforeHeartbeatTimeout() {
+            var timeline = Timeline.ofHealthyServer().probe(1000, ConnectResult.REFUSED, ConnectResult.REFUSED);
+            assertThat(timeline.verdictAt(1000)).isEqualTo(Verdict.Healthy.class);
+            timeline.probe(1050, ConnectResult.REFUSED, ConnectResult.REFUSED);
+            assertThat(timeline.verdictAt(1050)).isEqualTo(Verdict.Lost.class);
+            assertThat(timeline.evidence())
+                    .containsExactly(
+                            "connection to alpha refused: the node process is not running",
+                            "connection to the VM watchdogs on alpha also refused: no Belay processes are left");
+        }
+
+        @Test
+        void serverWithoutVmsGetsRestartGracePeriod() {
+            var timeline =
+                    Timeline.ofHealthyServer()
+                            .probeRepeatedly(1000, 1800, ConnectResult.REFUSED, ConnectResult.REFUSED)
+                            .heartbeats(1800, false);
+            assertThat(timeline.verdictWithoutVmsAt(1800)).isEqualTo(Verdict.Wait.class);
+            assertThat(timeline.verdictWithoutVmsAt(3501)).isEqualTo(Verdict.Lost.class);
+        }
+
+        @Test
+        void serverThatWasNeverUpGetsStartupGracePeriod() {
+            var timeline =
+                    new Timeline()
+                            .heartbeats(0, false)
+                            .probeRepeatedly(0, 15_000, ConnectResult.REFUSED, ConnectResult.REFUSED);
+            assertThat(timeline.verdictAt(15_000)).isEqualTo(Verdict.Wait.class);
+            assertThat(timeline.verdictAt(15_001)).isEqualTo(Verdict.Lost.class);
+        }
+    }
+
+    @Nested
+    class WhenOnlyNodeProcessIsDown {
+        @Test
+        void getsRestartGracePeriod() {
+            for (var replicaResult : List.of(ConnectResult.ANSWERED, ConnectResult.SILENT)) {
+                var timeline =
+                        Timeline.ofHealthyServer()
+                                .probeRepeatedly(1000, 4000, ConnectResult.REFUSED, replicaResult)
+                                .heartbeats(1800, false);
+                assertThat(timeline.verdictAt(3500)).isEqualTo(Verdict.Wait.class);
+                assertThat(timeline.verdictAt(3501)).isEqualTo(Verdict.Lost.class);
+            }
+        }
+
+        @Test
+        void absenceTimeoutDoesNotShortenRestartGracePeriod() {
+            var longRestartTimeouts = new Timeouts(TIMEOUTS.silent(), Duration.ofSeconds(60), TIMEOUTS.absent());
+            var timeline =
+                    Timeline.ofHealthyServer()
+                            .probeRepeatedly(1000, 61_000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
+                            .heartbeats(1800, false);
+            assertThat(timeline.liveness.evaluate(Duration.ofMillis(61_000), true, longRestartTimeouts))
+                    .isInstanceOf(Verdict.Wait.class);
+            assertThat(timeline.liveness.evaluate(Duration.ofMillis(61_001), true, longRestartTimeouts))
+                    .isInstanceOf(Verdict.Lost.class);
+        }
+
+        @Test
+        void respondingProcessGetsTimeToRejoin() {
+            var timeline =
+                    Timeline.ofHealthyServer()
+                            .probeRepeatedly(1000, 2000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
+                            .heartbeats(1800, false)
+                            .probeRepeatedly(2100, 16_000, ConnectResult.ANSWERED, ConnectResult.SILENT);
+            // As long as two nodes may need to find each other again after a long cut.
+            assertThat(timeline.verdictAt(152_100)).isEqualTo(Verdict.Wait.class);
+            assertThat(timeline.verdictAt(152_101)).isEqualTo(Verdict.Lost.class);
+            assertThat(timeline.evidence())
+                    .contains("node process on alpha responds but has not joined the cluster");
+            assertThat(timeline.heartbeats(152_200, true).verdictAt(152_200)).isEqualTo(Verdict.Healthy.class);
+        }
+
+        @Test
+        void restartedProcessMayBeBrieflyUnresponsive() {
+            var timeline =
+                    Timeline.ofHealthyServer()
+                            .probeRepeatedly(1000, 2000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
+                            .heartbeats(1800, false)
+                            .probe(2100, ConnectResult.ANSWERED, ConnectResult.SILENT)
+                            .probe(2600, ConnectResult.SILENT, ConnectResult.SILENT);
+            assertThat(timeline.verdictAt(5100)).isEqualTo(Verdict.Wait.class);
+            assertThat(timeline.verdictAt(5101)).isEqualTo(Verdict.Lost.class);
+        }
+
+        @Test
+        void crashLoopingProcessIsEventuallyLost() {
+            var timeline = Timeline.ofHealthyServer().heartbeats(1000, false);
+            for (long at = 1000; at < 16_000; at += 1000) {
+                timeline.probe(at, ConnectResult.ANSWERED, ConnectResult.SILENT);
+                timeline.probe(at + 500, ConnectResult.REFUSED, ConnectResult.ANSWERED);
+            }
+            assertThat(timeline.verdictAt(16_000)).isEqualTo(Verdict.Wait.class);
+            assertThat(timeline.verdictAt(16_001)).isEqualTo(Verdict.Lost.class);
+        }
+
+        /** It had joined through a node that was taken out, and has noticed that. */
+        @Test
+        void processThatRestartsToRejoinGetsGracePeriod() {
+            var timeline =
+                    Timeline.ofHealthyServer()
+                            .heartbeats(1000, false)
+                            .probeRepeatedly(1000, 40_000, ConnectResult.ANSWERED, ConnectResult.SILENT)
+                            .probe(40_100, ConnectResult.SILENT, ConnectResult.SILENT);
+            assertThat(timeline.verdictAt(40_100)).isEqualTo(Verdict.Wait.class);
+            timeline.probeRepeatedly(40_200, 42_000, ConnectResult.REFUSED, ConnectResult.ANSWERED);
+            assertThat(timeline.verdictAt(42_700)).isEqualTo(Verdict.Wait.class);
+            assertThat(timeline.verdictAt(42_701)).isEqualTo(Verdict.Lost.class);
+        }
+
+        @Test
+        void processThatKeepsRestartingToRejoinIsEventuallyLost() {
+            var timeline = Timeline.ofHealthyServer().heartbeats(1000, false);
+            for (long at = 1000; at < 200_000; at += 40_000) {
+                timeline.probeRepeatedly(at, at + 39_000, ConnectResult.ANSWERED, ConnectResult.SILENT);
+                timeline.probe(at + 39_100, ConnectResult.REFUSED, ConnectResult.ANSWERED);
+                assertThat(timeline.verdictAt(at + 39_100))
+                        .isEqualTo(at < 160_000 ? Verdict.Wait.class : Verdict.Lost.class);
+            }
+        }
+
+        @Test
+        void successfulProbeResetsGracePeriod() {
+            var timeline =
+                    Timeline.ofHealthyServer()
+                            .heartbeats(1000, false)
+                            .probeRepeatedly(1000, 3000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
+                            .probe(3100, ConnectResult.ANSWERED, ConnectResult.SILENT)
+                            .probeRepeatedly(3200, 4000, ConnectResult.REFUSED, ConnectResult.ANSWERED);
+            assertThat(timeline.verdictAt(4000)).isEqualTo(Verdict.Wait.class);
+            assertThat(timeline.verdictAt(5701)).isEqualTo(Verdict.Lost.class);
+        }
+    }
+
+    @Nested
+    class WhenProbesTimeOut {
+        @Test
+        void isLostShortlyAfterHeartbeatsStop() {
+            var timeline =
+                    Timeline.ofHealthyServer()
+                            .probeRepeatedly(1000, 3000, ConnectResult.SILENT, ConnectResult.SILENT)
+                            .heartbeats(1800, false);
+            assertThat(timeline.verdictAt(2100)).isEqualTo(Verdict.Wait.class);
+            assertThat(timeline.verdictAt(2101)).isEqualTo(Verdict.Lost.class);
+            assertThat(timeline.evidence())
+                    .containsExactly(
+                            "no response from the node process on alpha",
+                            "no heartbeats from alpha");
+        }
+
+        @Test
+        void respondingProcessIsNotLostDespiteMissingHeartbeats() {
+            var timeline =
+                    Timeline.ofHealthyServer()
+                            .heartbeats(1000, false)
+                            .probeRepeatedly(1000, 9000, ConnectResult.ANSWERED, ConnectResult.SILENT);
+            assertThat(timeline.verdictAt(9000)).isEqualTo(Verdict.Wait.class);
+            assertThat(timeline.liveness.unresponsiveSince()).isEmpty();
+        }
+
+        @Test
+        void serverKnownToHaveBeenUpGetsNoStartupGracePeriod() {
+            var timeline =
+                    new Timeline()
+                            .heartbeats(0, false)
+                            .probeRepeatedly(0, 3000, ConnectResult.SILENT, ConnectResult.SILENT);
+            assertThat(timeline.verdictAt(3000)).isEqualTo(Verdict.Wait.class);
+            timeline.liveness = timeline.liveness.withEverUp();
+            assertThat(timeline.verdictAt(3000)).isEqualTo(Verdict.Lost.class);
+        }
+
+        @Test
+        void serverThatWasNeverUpGetsStartupGracePeriod() {
+            var timeline = new Timeline().heartbeats(0, false);
+            assertThat(timeline.verdictAt(15_000)).isEqualTo(Verdict.Wait.class);
+            assertThat(timeline.verdictAt(15_001)).isEqualTo(Verdict.Lost.class);
+        }
+    }
+
+    @Test
+    void evidenceBeforeFirstProbeMentionsOnlyMembership() {
+        assertThat(new Timeline().heartbeats(1000, false).evidence())
+                .containsExactly("alpha is not in the cluster");
+    }
+
+    @Test
+    void earlierAbsenceDoesNotCountAgainstReturningServer() {
+        var timeline =
+                Timeline.ofHealthyServer()
+                        .heartbeats(1000, false)
+                        .probeRepeatedly(1000, 60_000, ConnectResult.SILENT, ConnectResult.SILENT);
+        assertThat(timeline.verdictAt(60_000)).isEqualTo(Verdict.Lost.class);
+        timeline.probe(60_100, ConnectResult.ANSWERED, ConnectResult.SILENT);
+        assertThat(timeline.verdictAt(60_100)).isEqualTo(Verdict.Wait.class);
+
+        // It was taken out of the cluster, hears of it and starts anew.
+        timeline.probeRepeatedly(60_500, 62_000, ConnectResult.REFUSED, ConnectResult.ANSWERED);
+        assertThat(timeline.verdictAt(62_000)).isEqualTo(Verdict.Wait.class);
+        timeline.probeRepeatedly(62_100, 75_100, ConnectResult.ANSWERED, ConnectResult.SILENT)
+                .probe(75_100, ConnectResult.SILENT, ConnectResult.SILENT);
+        assertThat(timeline.verdictAt(77_600)).as("one slow answer is no loss").isEqualTo(Verdict.Wait.class);
+        assertThat(timeline.verdictAt(77_601)).isEqualTo(Verdict.Lost.class);
+    }
+
+    static Stream<Arguments> allObservations() {
+        return Stream.of(true, false)
+                .flatMap(wasUp ->
+                        Stream.of(true, false)
+                                .flatMap(hasHeartbeats ->
+                                        Stream.of(ConnectResult.values())
+                                                .flatMap(nodeResult ->
+                                                        Stream.of(ConnectResult.values())
+                                                                .map(replicaResult ->
+                                                                        Arguments.of(
+                                                                                wasUp, hasHeartbeats, nodeResult,
+                                                                                replicaResult)))));
+    }
+
+    /** One sight of anything loses nobody, and nothing that stays away is waited for for ever. */
+    @ParameterizedTest
+    @MethodSource("allObservations")
+    void serverIsLostAfterTimeoutButNeverAfterSingleProbe(
+            boolean wasUp, boolean hasHeartbeats, ConnectResult nodeResult, ConnectResult replicaResult) {
+        var timeline = wasUp ? Timeline.ofHealthyServer() : new Timeline();
+        timeline.heartbeats(1000, hasHeartbeats).probe(1000, nodeResult, replicaResult);
+        assertThat(timeline.verdictAt(1000)).isNotEqualTo(Verdict.Lost.class);
+        long end = nodeResult == ConnectResult.ANSWERED ? 151_001 : 16_001;
+        timeline.probe(end, nodeResult, replicaResult);
+        if (!hasHeartbeats) {
+            assertThat(timeline.verdictAt(end)).isEqualTo(Verdict.Lost.class);
+        }
+    }
+}

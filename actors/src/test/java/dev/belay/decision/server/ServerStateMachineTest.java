@@ -1,0 +1,544 @@
+package dev.belay.decision.server;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.E6;
+import static dev.belay.decision.Samples.E7;
+import static dev.belay.decision.Samples.I1;
+import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.I3;
+import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.WEB;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.FencingProof;
+import dev.belay.decision.Samples;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.server.ServerState.Fenced;
+import dev.belay.decision.server.ServerState.Fencing;
+import dev.belay.decision.server.ServerState.Live;
+import dev.belay.decision.server.ServerState.Reservation;
+import dev.belay.decision.server.ServerState.Server;
+import dev.belay.decision.server.ServerState.Unknown;
+import dev.belay.model.Incarnation;
+import dev.belay.model.LeaseTerms;
+import dev.belay.model.VmName;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Test;
+
+/** One example per rule of a server's life. */
+public class ServerStateMachineTest {
+    public static final Server SERVER =
+            new Server(ALPHA, I2, "boot-b", 4096, Optional.of(Samples.LEASE_TERMS));
+    static final ServerAction AWAIT_LEASE_EXPIRY =
+            new ServerAction.AwaitLeaseExpiry(
+                    I2, ServerAction.AwaitLeaseExpiry.FENCED, Optional.of(Samples.LEASE_TERMS.expiryWait()));
+    public static final Live LIVE = live(Map.of(WEB, new Reservation(E7, MEMORY_MIB)));
+    public static final Fencing FENCING =
+            new Fencing(SERVER, List.of(WEB), List.of(), Optional.empty(), FailureHistory.NONE);
+    public static final Fenced FENCED = new Fenced(SERVER, Samples.PROOF, FailureHistory.NONE);
+
+    public static Live live(Map<VmName, Reservation> reservations) {
+        return new Live(
+                SERVER,
+                reservations,
+                FailureHistory.NONE,
+                Optional.empty(),
+                Optional.empty(),
+                Optional.of(Samples.QEMU),
+                List.of());
+    }
+
+    private static Decision<ServerEvent, ServerAction> decide(
+            ServerState state, ServerInput input) {
+        return ServerStateMachine.decide(ALPHA, state, AT, input);
+    }
+
+    private static Accepted<ServerEvent, ServerAction> accepted(
+            List<ServerEvent> events, List<ServerAction> actions) {
+        return new Accepted<>(events, actions);
+    }
+
+    static ServerInput.Join join(String bootId, Incarnation incarnation, boolean isCleanedUp) {
+        return join(bootId, incarnation, isCleanedUp, Samples.LEASE_TERMS);
+    }
+
+    private static ServerInput.Join join(
+            String bootId, Incarnation incarnation, boolean isCleanedUp, LeaseTerms terms) {
+        return new ServerInput.Join(bootId, 4096, incarnation, isCleanedUp, terms, Optional.empty());
+    }
+
+    private static Server server(Incarnation incarnation, String bootId) {
+        return new Server(ALPHA, incarnation, bootId, 4096, Optional.of(Samples.LEASE_TERMS));
+    }
+
+    private static ServerInput.Lost lostInput(Incarnation incarnation, int vanishedServers, int totalServers) {
+        return new ServerInput.Lost(
+                incarnation,
+                List.of(),
+                vanishedServers,
+                totalServers,
+                true,
+                false,
+                ServerInput.FencingMode.AT_ONCE,
+                1);
+    }
+
+    private static ServerAction notifyVm(VmInput notification) {
+        return new ServerAction.NotifyVm(WEB, notification);
+    }
+
+    @Test
+    void newServerMustCleanUpBeforeAdmission() {
+        assertThat(decide(new Unknown(), join("boot-b", Incarnation.NONE, false)))
+                .isEqualTo(
+                        accepted(
+                                List.of(),
+                                List.of(
+                                        new ServerAction.RequestCleanup(
+                                                ALPHA, Incarnation.NONE, true))));
+        assertThat(decide(new Unknown(), join("boot-b", Incarnation.NONE, true)))
+                .isEqualTo(
+                        accepted(
+                                List.of(new ServerEvent.ServerAdmitted(AT, server(I1, "boot-b"))),
+                                List.of(new ServerAction.NotifyAdmitted(server(I1, "boot-b")))));
+    }
+
+    @Nested
+    class WhenFenceAgentConfirmedPowerOff {
+        private static final Fenced FENCED_BY_AGENT =
+                new Fenced(SERVER, new FencingProof(FencingProof.Kind.AGENT, "off", AT), FailureHistory.NONE);
+
+        private final ServerState stateWithVoidedProof =
+                Samples.applyServerEvents(
+                        FENCED_BY_AGENT,
+                        ((Accepted<ServerEvent, ServerAction>)
+                                        decide(FENCED_BY_AGENT, join("boot-b", I2, false)))
+                                .events());
+
+        @Test
+        void joinRequestVoidsProofAndStartsWaitForLeaseExpiry() {
+            assertThat(
+                            ((Accepted<ServerEvent, ServerAction>)
+                                            decide(FENCED_BY_AGENT, join("boot-b", I2, false)))
+                                    .actions())
+                    .containsExactly(AWAIT_LEASE_EXPIRY, new ServerAction.RequestCleanup(ALPHA, I2, true));
+            assertThat(stateWithVoidedProof).isInstanceOf(Fencing.class);
+            assertThat(ServerStateMachine.pendingActions(stateWithVoidedProof))
+                    .as("not called again")
+                    .containsExactly(AWAIT_LEASE_EXPIRY);
+            assertThat(decide(stateWithVoidedProof, new ServerInput.QueryIncarnationStatus(WEB, I2)))
+                    .as("what a VM hears that has not started elsewhere yet")
+                    .isEqualTo(
+                            accepted(
+                                    List.of(),
+                                    List.of(
+                                            notifyVm(
+                                                    new VmInput.ServerLost(
+                                                            ALPHA,
+                                                            I2,
+                                                            ((Fencing) stateWithVoidedProof).evidence())))));
+        }
+
+        @Test
+        void distrustsFenceAgentAfterItsProofWasVoided() {
+            assertThat(decide(stateWithVoidedProof, new ServerInput.FenceAgentFinished(I2, true, "off")))
+                    .isInstanceOf(Ignored.class);
+            var decision =
+                    (Accepted<ServerEvent, ServerAction>)
+                            decide(
+                                    stateWithVoidedProof,
+                                    new ServerInput.LeaseExpired(
+                                            I2,
+                                            ServerAction.AwaitLeaseExpiry.FENCED,
+                                            "waited",
+                                            Optional.empty()));
+            assertThat(Samples.applyServerEvents(stateWithVoidedProof, decision.events())).isInstanceOf(Fenced.class);
+        }
+
+        /** Its reboot, or its own word that it ended all, is as good. */
+        @Test
+        void rejoinAfterRebootOrCleanupDoesNotVoidProof() {
+            assertThat(decide(FENCED_BY_AGENT, join("boot-c", I2, false)))
+                    .isEqualTo(
+                            accepted(
+                                    List.of(),
+                                    List.of(new ServerAction.RequestCleanup(ALPHA, I2, true))));
+            var decision =
+                    (Accepted<ServerEvent, ServerAction>)
+                            decide(FENCED_BY_AGENT, join("boot-b", I2, true));
+            assertThat(Samples.applyServerEvents(FENCED_BY_AGENT, decision.events())).isInstanceOf(Live.class);
+        }
+    }
+
+    @Nested
+    class WhenLive {
+        @Test
+        void processRestartKeepsIncarnationAndResendsReservations() {
+            assertThat(decide(LIVE, join("boot-b", I2, false)))
+                    .isEqualTo(
+                            accepted(
+                                    List.of(),
+                                    List.of(
+                                            new ServerAction.NotifyAdmitted(SERVER),
+                                            notifyVm(new VmInput.Reserved(ALPHA, I2, E7)))));
+        }
+
+        @Test
+        void incarnationIsNeverReusedAfterCleanup() {
+            var decision =
+                    (Accepted<ServerEvent, ServerAction>) decide(LIVE, join("boot-b", I2, true));
+
+            assertThat(decision.actions())
+                    .contains(new ServerAction.NotifyAdmitted(server(I3, "boot-b")))
+                    .doesNotContain(new ServerAction.NotifyAdmitted(SERVER));
+            assertThat(decision.events())
+                    .hasSize(3)
+                    .first()
+                    .isInstanceOf(ServerEvent.ServerFenced.class);
+        }
+
+        @Test
+        void newBootIdAloneDoesNotProveFencing() {
+            assertThat(decide(LIVE, join("boot-c", I1, false)))
+                    .isEqualTo(
+                            accepted(
+                                    List.of(),
+                                    List.of(new ServerAction.RequestCleanup(ALPHA, I2, false))));
+        }
+
+        /** Another machine with a copy of its disk has another boot, too. */
+        @Test
+        void joinWithSameIncarnationFromAnotherBootRequiresCleanup() {
+            assertThat(SERVER.admits("boot-c", Samples.LEASE_TERMS)).isFalse();
+            assertThat(decide(LIVE, join("boot-c", I2, false)))
+                    .isEqualTo(
+                            accepted(
+                                    List.of(),
+                                    List.of(new ServerAction.RequestCleanup(ALPHA, I2, true))));
+        }
+
+        /** The node has rebooted since; its own joins name the incarnation before. */
+        @Test
+        void admitsRebootedServerThatMissedItsPreviousAdmission() {
+            IncarnationState nodeState = new IncarnationState.Joining(I1, true);
+            assertThat(decide(LIVE, join("boot-c", I1, true)))
+                    .isEqualTo(
+                            accepted(
+                                    List.of(),
+                                    List.of(new ServerAction.RequestCleanup(ALPHA, I2, false))));
+            nodeState = IncarnationStateMachine.decide(nodeState, new IncarnationInput.CleanUp(I2, false)).state();
+            var afterCleanup = IncarnationStateMachine.decide(nodeState, new IncarnationInput.CleanupCompleted());
+            assertThat(afterCleanup.commands()).contains(new IncarnationCommand.Join(I2, true));
+
+            assertThat(decide(LIVE, join("boot-c", I2, true)))
+                    .isInstanceOfSatisfying(
+                            Accepted.class,
+                            admitted ->
+                                    assertThat(admitted.actions())
+                                            .contains(
+                                                    new ServerAction.NotifyAdmitted(
+                                                            server(I3, "boot-c"))));
+        }
+
+        @Test
+        void delayedJoinRequestFromEarlierBootDoesNotFenceServer() {
+            assertThat(decide(LIVE, join("boot-a", I1, true)))
+                    .isEqualTo(
+                            accepted(
+                                    List.of(),
+                                    List.of(new ServerAction.RequestCleanup(ALPHA, I2, false))));
+        }
+
+        @Test
+        void fencesLostServerAndAwaitsLeaseExpiry() {
+            assertThat(decide(LIVE, lostInput(I2, 1, 2)))
+                    .isEqualTo(
+                            accepted(
+                                    List.of(
+                                            new ServerEvent.ServerFenced(AT, ALPHA, I2, List.of()),
+                                            new ServerEvent.FailureCounted(AT, 1)),
+                                    List.of(
+                                            AWAIT_LEASE_EXPIRY,
+                                            new ServerAction.CallFenceAgent(ALPHA, I2),
+                                            notifyVm(new VmInput.ServerLost(ALPHA, I2, List.of())),
+                                            new ServerAction.ScheduleFailureExpiry(1))));
+        }
+
+        @Test
+        void fencesWhenSingleServerOrAtMostHalfOfServersAreLost() {
+            for (var lost : List.of(lostInput(I2, 1, 1), lostInput(I2, 2, 4))) {
+                assertThat(((Accepted<ServerEvent, ServerAction>) decide(LIVE, lost)).events())
+                        .first()
+                        .isInstanceOf(ServerEvent.ServerFenced.class);
+            }
+        }
+
+        @Test
+        void suspendsFencingWhenMostServersAreLost() {
+            for (var lost : List.of(lostInput(I2, 2, 2), lostInput(I2, 2, 3), lostInput(I2, 3, 5))) {
+                assertThat(decide(LIVE, lost))
+                        .isEqualTo(
+                                accepted(
+                                        List.of(
+                                                new ServerEvent.FencingSuspended(
+                                                        AT, lost.vanishedServers(), lost.totalServers())),
+                                        List.of()));
+            }
+        }
+
+        @Test
+        void ignoresLossOfEarlierIncarnation() {
+            assertThat(decide(LIVE, lostInput(I1, 1, 2))).isInstanceOf(Ignored.class);
+        }
+
+        @Test
+        void refusesReservationLargerThanFreeMemory() {
+            assertThat(decide(LIVE, new ServerInput.Reserve(Samples.spec(WEB).name(), E7, 5000)))
+                    .isEqualTo(
+                            accepted(
+                                    List.of(),
+                                    List.of(
+                                            notifyVm(
+                                                    new VmInput.ReservationRefused(
+                                                            ALPHA,
+                                                            E7,
+                                                            "only 4096 MiB of 4096 MiB free, 5000 MiB needed")))));
+        }
+
+        @Test
+        void lateReservationDoesNotReplaceNewerReservation() {
+            assertThat(decide(LIVE, new ServerInput.Reserve(WEB, E6, 2048)))
+                    .isInstanceOf(Ignored.class);
+        }
+
+        @Test
+        void lateReleaseKeepsNewerReservation() {
+            assertThat(decide(LIVE, new ServerInput.Release(WEB, E6))).isInstanceOf(Ignored.class);
+            assertThat(decide(LIVE, new ServerInput.Release(WEB, E7)))
+                    .isEqualTo(
+                            accepted(List.of(new ServerEvent.MemoryReleased(AT, WEB)), List.of()));
+        }
+
+        @Test
+        void queryAboutEarlierIncarnationReturnsFencingProof() {
+            var decision =
+                    (Accepted<ServerEvent, ServerAction>)
+                            decide(LIVE, new ServerInput.QueryIncarnationStatus(WEB, I1));
+
+            assertThat(decision.events()).isEmpty();
+            assertThat(decision.actions())
+                    .singleElement()
+                    .isInstanceOfSatisfying(
+                            ServerAction.NotifyVm.class,
+                            action ->
+                                    assertThat(action.notification())
+                                            .isInstanceOf(VmInput.FenceProved.class));
+        }
+    }
+
+    /** Whoever waits may have shorter terms, or be the last to hear of longer ones. */
+    @Nested
+    class LeaseExpiryWait {
+        private static final LeaseTerms LONGER_LEASE_TERMS = Samples.LONGER_LEASE_TERMS;
+        private static final LeaseTerms SHORTER_LEASE_TERMS =
+                new LeaseTerms(
+                        Duration.ofSeconds(1), Samples.LEASE_TERMS.renewal(), Samples.LEASE_TERMS.margin());
+
+        private ServerState state = LIVE;
+        private List<ServerAction> actions = List.of();
+
+        private void submit(ServerInput input) {
+            var decision = (Accepted<ServerEvent, ServerAction>) decide(state, input);
+            state = Samples.applyServerEvents(state, decision.events());
+            actions = decision.actions();
+        }
+
+        private void assertLeaseWaitUses(Incarnation incarnation, LeaseTerms terms) {
+            submit(lostInput(incarnation, 1, 2));
+            var wait =
+                    new ServerAction.AwaitLeaseExpiry(
+                            incarnation,
+                            ServerAction.AwaitLeaseExpiry.FENCED,
+                            Optional.of(terms.expiryWait()));
+            assertThat(actions).contains(wait);
+            assertThat(ServerStateMachine.pendingActions(state)).contains(wait);
+        }
+
+        @Test
+        void usesTermsFromAdmission() {
+            submit(join("boot-b", I2, true, LONGER_LEASE_TERMS));
+
+            assertLeaseWaitUses(I3, LONGER_LEASE_TERMS);
+        }
+
+        @Test
+        void recordsLongerTermsOfRestartedProcess() {
+            submit(join("boot-b", I2, false, LONGER_LEASE_TERMS));
+
+            assertThat(actions).first().isEqualTo(new ServerAction.NotifyAdmitted(SERVER.with(LONGER_LEASE_TERMS)));
+            assertLeaseWaitUses(I2, LONGER_LEASE_TERMS);
+        }
+
+        @Test
+        void keepsLongerTermsWhenProcessRestartsWithShorterTerms() {
+            submit(join("boot-b", I2, false, SHORTER_LEASE_TERMS));
+
+            assertLeaseWaitUses(I2, Samples.LEASE_TERMS);
+        }
+
+        @Test
+        void admissionIsInvalidForProcessWithLongerTerms() {
+            assertThat(SERVER.admits("boot-b", Samples.LEASE_TERMS)).isTrue();
+            assertThat(SERVER.admits("boot-b", SHORTER_LEASE_TERMS)).isTrue();
+            assertThat(SERVER.admits("boot-b", LONGER_LEASE_TERMS)).isFalse();
+        }
+
+        @Test
+        void leavesDurationUnsetWhenNoTermsAreRecorded() {
+            state = LIVE.with(new Server(ALPHA, I2, "boot-b", 4096, Optional.empty()));
+            submit(lostInput(I2, 1, 2));
+
+            assertThat(actions)
+                    .contains(
+                            new ServerAction.AwaitLeaseExpiry(
+                                    I2, ServerAction.AwaitLeaseExpiry.FENCED, Optional.empty()));
+        }
+
+        @Test
+        void recordsMissingTermsOnNextJoin() {
+            state = LIVE.with(new Server(ALPHA, I2, "boot-b", 4096, Optional.empty()));
+            submit(join("boot-b", I2, false));
+
+            assertThat(state).isEqualTo(LIVE);
+        }
+    }
+
+    @Nested
+    class WhenFencing {
+        @Test
+        void leaseExpiryIsFencingProof() {
+            var proof = new FencingProof(FencingProof.Kind.LEASE, "waited", AT);
+
+            assertThat(
+                            decide(
+                                    FENCING,
+                                    new ServerInput.LeaseExpired(
+                                            I2,
+                                            ServerAction.AwaitLeaseExpiry.FENCED,
+                                            "waited",
+                                            Optional.empty())))
+                    .isEqualTo(
+                            accepted(
+                                    List.of(new ServerEvent.FencingProved(AT, I2, proof)),
+                                    List.of(notifyVm(new VmInput.FenceProved(ALPHA, I2, proof)))));
+        }
+
+        @Test
+        void ignoresResultsForEarlierIncarnation() {
+            assertThat(
+                            decide(
+                                    FENCING,
+                                    new ServerInput.LeaseExpired(
+                                            I1,
+                                            ServerAction.AwaitLeaseExpiry.FENCED,
+                                            "waited",
+                                            Optional.empty())))
+                    .isInstanceOf(Ignored.class);
+            assertThat(decide(FENCING, new ServerInput.FenceAgentFinished(I1, true, "off")))
+                    .isInstanceOf(Ignored.class);
+        }
+
+        @Test
+        void fenceAgentFailureDoesNotProveFencing() {
+            assertThat(decide(FENCING, new ServerInput.FenceAgentFinished(I2, false, "no answer")))
+                    .isEqualTo(
+                            accepted(
+                                    List.of(new ServerEvent.FenceAgentFailed(AT, "no answer")),
+                                    List.of()));
+        }
+
+        @Test
+        void returningServerMustCleanUp() {
+            assertThat(decide(FENCING, join("boot-b", I2, false)))
+                    .isEqualTo(
+                            accepted(
+                                    List.of(),
+                                    List.of(new ServerAction.RequestCleanup(ALPHA, I2, true))));
+        }
+
+        @Test
+        void doesNotReserveMemory() {
+            var decision =
+                    (Accepted<ServerEvent, ServerAction>)
+                            decide(FENCING, new ServerInput.Reserve(WEB, E7, MEMORY_MIB));
+
+            assertThat(decision.events()).isEmpty();
+        }
+
+        /** And nobody is switched off again who may be back already. */
+        @Test
+        void recoveryRestartsWaitForLeaseExpiry() {
+            assertThat(ServerStateMachine.pendingActions(FENCING))
+                    .containsExactly(
+                            AWAIT_LEASE_EXPIRY, notifyVm(new VmInput.ServerLost(ALPHA, I2, List.of())));
+        }
+    }
+
+    @Nested
+    class WhenFenced {
+        @Test
+        void admitsNextIncarnationAfterCleanup() {
+            var decision =
+                    (Accepted<ServerEvent, ServerAction>) decide(FENCED, join("boot-b", I2, true));
+
+            assertThat(decision.actions())
+                    .containsExactly(
+                            new ServerAction.NotifyAdmitted(server(I3, "boot-b")),
+                            new ServerAction.CancelFenceAgent(ALPHA));
+        }
+
+        @Test
+        void statusQueryReturnsFencingProof() {
+            assertThat(decide(FENCED, new ServerInput.QueryIncarnationStatus(WEB, I2)))
+                    .isEqualTo(
+                            accepted(
+                                    List.of(),
+                                    List.of(
+                                            notifyVm(
+                                                    new VmInput.FenceProved(
+                                                            ALPHA, I2, Samples.PROOF)))));
+        }
+    }
+
+    @Test
+    void gracefulShutdownFencesWithoutWaitingForLeaseExpiry() {
+        var fenced =
+                Samples.applyServerEvents(
+                        LIVE,
+                        ((Accepted<ServerEvent, ServerAction>)
+                                        decide(LIVE, new ServerInput.SignedOff(I2)))
+                                .events());
+
+        assertThat(fenced)
+                .isInstanceOfSatisfying(
+                        Fenced.class,
+                        signedOff -> {
+                            assertThat(signedOff.proof().kind()).isEqualTo(FencingProof.Kind.CLEANED);
+                            assertThat(signedOff.failures()).as("it was not lost").isEqualTo(FailureHistory.NONE);
+                        });
+        assertThat(decide(LIVE, new ServerInput.SignedOff(I1))).isInstanceOf(Ignored.class);
+        assertThat(
+                        ((Accepted<ServerEvent, ServerAction>)
+                                        decide(FENCING, new ServerInput.SignedOff(I2)))
+                                .events())
+                .hasOnlyElementsOfType(ServerEvent.FencingProved.class);
+    }
+}

@@ -1,0 +1,162 @@
+package dev.belay.decision.server;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.I1;
+import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.WEB;
+import static dev.belay.decision.server.ServerStateMachineTest.LIVE;
+import static dev.belay.decision.server.ServerStateMachineTest.SERVER;
+import static dev.belay.decision.server.ServerStateMachineTest.join;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.Evidence;
+import dev.belay.decision.FencingProof;
+import dev.belay.decision.Samples;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.server.ServerInput.FencingMode;
+import dev.belay.decision.server.ServerState.Suspect;
+import dev.belay.decision.server.ServerState.Fenced;
+import dev.belay.decision.server.ServerState.Fencing;
+import dev.belay.decision.server.ServerState.Live;
+import dev.belay.model.Epoch;
+import dev.belay.model.Incarnation;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+/** A server that does not answer, while its lease is waited out. */
+class ServerSuspicionTest {
+    private static final List<Evidence> EVIDENCE =
+            List.of(new Evidence(AT, "witness", "no heartbeats from alpha"));
+    private static final ServerInput.Lost LOST = lostInput(1, true, false, FencingMode.AFTER_LEASE_EXPIRY, 7);
+    private static final Suspect SUSPECT = new Suspect(LIVE, 7, EVIDENCE);
+
+    private static ServerInput.Lost lostInput(
+            int unreachableCount, boolean armed, boolean onlyUnreachablePairs, FencingMode mode, long suspicionNumber) {
+        return new ServerInput.Lost(I2, EVIDENCE, unreachableCount, 2, armed, onlyUnreachablePairs, mode, suspicionNumber);
+    }
+
+    private static ServerInput.LeaseExpired leaseExpired(long suspicionNumber, Optional<ServerInput.Lost> recheck) {
+        return new ServerInput.LeaseExpired(I2, suspicionNumber, "waited", recheck);
+    }
+
+    private static Decision<ServerEvent, ServerAction> decide(
+            ServerState state, ServerInput input) {
+        return ServerStateMachine.decide(ALPHA, state, AT, input);
+    }
+
+    private static List<ServerAction> actions(ServerState state, ServerInput input) {
+        assertThat(decide(state, input)).isInstanceOf(Accepted.class);
+        return ((Accepted<ServerEvent, ServerAction>) decide(state, input)).actions();
+    }
+
+    private static ServerState stateAfter(ServerState state, ServerInput input) {
+        return decide(state, input) instanceof Accepted<ServerEvent, ServerAction>(var events, _)
+                ? Samples.applyServerEvents(state, events)
+                : state;
+    }
+
+    @Test
+    void vmsAreNotNotifiedWhenServerBecomesSuspect() {
+        assertThat(stateAfter(LIVE, LOST)).isEqualTo(SUSPECT);
+        assertThat(actions(LIVE, LOST))
+                .containsExactly(
+                        new ServerAction.AwaitLeaseExpiry(I2, 7, Optional.of(Samples.LEASE_TERMS.expiryWait())));
+    }
+
+    @Test
+    void serverKnownToBeDeadIsFencedImmediately() {
+        assertThat(stateAfter(LIVE, lostInput(1, true, false, FencingMode.AT_ONCE, 7))).isInstanceOf(Fencing.class);
+        assertThat(stateAfter(SUSPECT, lostInput(1, true, false, FencingMode.AT_ONCE, 9)))
+                .isInstanceOf(Fencing.class);
+    }
+
+    @Test
+    void responseEndsSuspicionButCountsAsFailure() {
+        var recovered = (Live) stateAfter(SUSPECT, new ServerInput.Responded(I2));
+        assertThat(recovered.with(LIVE.failures())).isEqualTo(LIVE);
+        assertThat(recovered.failures().recent()).hasSize(1);
+        assertThat(decide(SUSPECT, new ServerInput.Responded(I1))).isInstanceOf(Ignored.class);
+    }
+
+    /** It may have been held up on its way, and its server dead since. */
+    @Test
+    void joinDoesNotEndSuspicion() {
+        assertThat(decide(SUSPECT, join("boot-b", I2, false))).isInstanceOf(Ignored.class);
+    }
+
+    @Test
+    void leaseExpiryCompletesFencingInOneStep() {
+        var recheck = Optional.of(lostInput(1, true, false, FencingMode.AFTER_LEASE_EXPIRY, 8));
+
+        var fenced = (Fenced) stateAfter(SUSPECT, leaseExpired(7, recheck));
+
+        assertThat(fenced.server()).isEqualTo(SERVER);
+        assertThat(fenced.proof()).isEqualTo(new FencingProof(FencingProof.Kind.LEASE, "waited", AT));
+        assertThat(actions(SUSPECT, leaseExpired(7, recheck)))
+                .containsSubsequence(
+                        new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(ALPHA, I2, EVIDENCE)),
+                        new ServerAction.NotifyVm(
+                                WEB, new VmInput.FenceProved(ALPHA, I2, fenced.proof())))
+                .noneMatch(action -> action instanceof ServerAction.AwaitLeaseExpiry)
+                .as("a false power-off costs more than it saves")
+                .noneMatch(action -> action instanceof ServerAction.CallFenceAgent);
+    }
+
+    @Test
+    void callsFenceAgentWhenLeaseExpiryIsNotEnough() {
+        var recheck = Optional.of(lostInput(1, true, false, FencingMode.POWER_OFF_AFTER_LEASE_EXPIRY, 8));
+        assertThat(actions(SUSPECT, leaseExpired(7, recheck)))
+                .contains(new ServerAction.CallFenceAgent(ALPHA, I2));
+    }
+
+    /** The lease may have been renewed between the two. */
+    @Test
+    void ignoresLeaseExpiryOfEarlierSuspicion() {
+        assertThat(decide(SUSPECT, leaseExpired(6, Optional.of(LOST)))).isInstanceOf(Ignored.class);
+        var fencing = stateAfter(LIVE, lostInput(1, true, false, FencingMode.AT_ONCE, 9));
+        assertThat(decide(fencing, leaseExpired(7, Optional.of(LOST)))).isInstanceOf(Ignored.class);
+    }
+
+    @Test
+    void endsSuspicionWhenRecheckRulesOutFencing() {
+        assertThat(stateAfter(SUSPECT, leaseExpired(7, Optional.empty()))).isEqualTo(LIVE);
+        for (var recheck :
+                List.of(
+                        lostInput(1, false, false, FencingMode.AFTER_LEASE_EXPIRY, 8),
+                        lostInput(1, true, true, FencingMode.AFTER_LEASE_EXPIRY, 8))) {
+            assertThat(stateAfter(SUSPECT, leaseExpired(7, Optional.of(recheck)))).isEqualTo(LIVE);
+            assertThat(stateAfter(SUSPECT, recheck)).as("at once").isEqualTo(LIVE);
+        }
+        var suspended = (Live) stateAfter(SUSPECT, lostInput(2, true, false, FencingMode.AT_ONCE, 8));
+        assertThat(suspended.fencingSuspension()).isPresent();
+    }
+
+    @Test
+    void refusesToReserveMemoryButAllowsReleasingIt() {
+        assertThat(actions(SUSPECT, new ServerInput.Reserve(WEB, new Epoch(9), 1)))
+                .singleElement()
+                .asString()
+                .contains("ReservationRefused");
+        assertThat(stateAfter(SUSPECT, new ServerInput.Release(WEB, new Epoch(9))))
+                .isEqualTo(new Suspect(ServerStateMachineTest.live(Map.of()), 7, EVIDENCE));
+    }
+
+    @Test
+    void readmitsServerAfterItHasKilledItsVms() {
+        var readmitted = (Live) stateAfter(SUSPECT, join("boot-b", I2, true));
+        assertThat(readmitted.server().incarnation()).isEqualTo(new Incarnation(3));
+    }
+
+    @Test
+    void recoveryRestartsWaitForLeaseExpiry() {
+        assertThat(ServerStateMachine.pendingActions(SUSPECT))
+                .containsExactly(
+                        new ServerAction.AwaitLeaseExpiry(I2, 7, Optional.of(Samples.LEASE_TERMS.expiryWait())));
+    }
+}

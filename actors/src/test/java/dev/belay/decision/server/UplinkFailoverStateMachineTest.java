@@ -1,0 +1,211 @@
+package dev.belay.decision.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Component.Health;
+import dev.belay.decision.server.UplinkFailoverCommand.RequestUplink;
+import dev.belay.decision.server.UplinkFailoverCommand.ReleaseUplink;
+import dev.belay.decision.server.UplinkFailoverCommand.RerouteGuests;
+import dev.belay.decision.server.UplinkFailoverCommand.RestoreGuestRoute;
+import dev.belay.decision.server.UplinkFailoverCommand.Prepare;
+import dev.belay.decision.server.UplinkFailoverState.Rerouted;
+import dev.belay.decision.server.UplinkFailoverState.Requesting;
+import dev.belay.decision.server.UplinkFailoverState.Direct;
+import dev.belay.model.ServerName;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class UplinkFailoverStateMachineTest {
+    private static final ServerName ALPHA = new ServerName("alpha");
+    private static final ServerName BRAVO = new ServerName("bravo");
+    private static final ServerName CHARLIE = new ServerName("charlie");
+    private static final int RECOVERY_POLLS = 3;
+
+    private UplinkFailoverState state = new Direct();
+    private List<UplinkFailoverCommand> commands = List.of();
+    private List<ServerName> otherServers = List.of(BRAVO, CHARLIE);
+    private int lastTunnelId;
+
+    private void submit(UplinkFailoverInput input) {
+        var transition = UplinkFailoverStateMachine.decide(state, input, RECOVERY_POLLS);
+        state = transition.state();
+        commands = transition.commands();
+    }
+
+    private static Uplink uplink(Health health, boolean hasGuests) {
+        return new Uplink("br0", health, "", hasGuests, false, Optional.empty());
+    }
+
+    private void poll(Health health) {
+        poll(uplink(health, true), true);
+    }
+
+    private void poll(Uplink uplink, boolean periodic) {
+        submit(new UplinkFailoverInput.UplinkPolled(uplink, ALPHA, otherServers, ++lastTunnelId, periodic));
+    }
+
+    private static UplinkFailover failoverVia(ServerName server, int tunnelId) {
+        return new UplinkFailover("br0", ALPHA, server, tunnelId);
+    }
+
+    private void failOverToBravo() {
+        poll(Health.FAILED);
+        submit(new UplinkFailoverInput.Opened(failoverVia(BRAVO, 1)));
+    }
+
+    @Test
+    void reroutesGuestsOnceLenderHasOpenedTunnel() {
+        poll(Health.FAILED);
+        assertThat(commands)
+                .containsExactly(new RequestUplink(failoverVia(BRAVO, 1), false), new Prepare(failoverVia(BRAVO, 1)));
+        submit(new UplinkFailoverInput.Opened(failoverVia(BRAVO, 1)));
+        assertThat(commands).containsExactly(new RerouteGuests(failoverVia(BRAVO, 1)));
+        poll(Health.FAILED);
+        assertThat(commands)
+                .as("repeated, for guests that came since")
+                .containsExactly(new RequestUplink(failoverVia(BRAVO, 1), false), new RerouteGuests(failoverVia(BRAVO, 1)));
+    }
+
+    @Test
+    void doesNotFailOverWhenUnnecessaryOrUnsupported() {
+        poll(Health.HEALTHY);
+        poll(Health.UNKNOWN);
+        poll(uplink(Health.FAILED, false), true);
+        poll(
+                new Uplink("br0", Health.FAILED, "", true, false, Optional.of("it filters VLANs")),
+                true);
+        assertThat(state).isEqualTo(new Direct());
+        assertThat(commands).isEmpty();
+    }
+
+    @Test
+    void triesNextServerAfterRefusalOrTimeout() {
+        poll(Health.FAILED);
+        submit(new UplinkFailoverInput.Refused(failoverVia(BRAVO, 1)));
+        poll(uplink(Health.FAILED, true), false);
+        assertThat(commands).contains(new RequestUplink(failoverVia(CHARLIE, 2), false));
+        poll(Health.FAILED);
+        assertThat(commands).as("it may have been asked a moment ago").isEmpty();
+        poll(Health.FAILED);
+        assertThat(commands)
+                .as("nobody is left")
+                .containsExactly(new RestoreGuestRoute("br0"), new ReleaseUplink(failoverVia(CHARLIE, 2)));
+        poll(uplink(Health.FAILED, true), false);
+        assertThat(commands).as("not at once").containsExactly(new RestoreGuestRoute("br0"));
+        poll(Health.FAILED);
+        assertThat(commands).as("from the first again").contains(new RequestUplink(failoverVia(BRAVO, 6), false));
+    }
+
+    @Test
+    void restoresRouteAfterUplinkStaysHealthy() {
+        failOverToBravo();
+        poll(Health.HEALTHY);
+        poll(Health.HEALTHY);
+        submit(new UplinkFailoverInput.Opened(failoverVia(BRAVO, 1)));
+        poll(Health.FAILED);
+        poll(Health.HEALTHY);
+        poll(Health.HEALTHY);
+        assertThat(state).isInstanceOf(Rerouted.class);
+        poll(Health.HEALTHY);
+        assertThat(state).isEqualTo(new Direct());
+        assertThat(commands).containsExactly(new RestoreGuestRoute("br0"), new ReleaseUplink(failoverVia(BRAVO, 1)));
+    }
+
+    @Test
+    void failoverEndsAfterSeveralPollsWithoutGuests() {
+        failOverToBravo();
+        poll(uplink(Health.FAILED, false), false);
+        poll(uplink(Health.FAILED, false), true);
+        assertThat(state).isInstanceOf(Rerouted.class);
+        poll(uplink(Health.FAILED, false), true);
+        poll(uplink(Health.FAILED, false), true);
+        assertThat(state).isEqualTo(new Direct());
+    }
+
+    @Test
+    void triesAnotherServerWhenLenderStopsResponding() {
+        failOverToBravo();
+        for (int polls = 0; polls < 3; polls++) {
+            poll(Health.FAILED);
+            assertThat(state).isInstanceOf(Rerouted.class);
+        }
+        poll(Health.FAILED);
+        assertThat(commands)
+                .containsExactly(
+                        new RequestUplink(failoverVia(CHARLIE, 5), false), new ReleaseUplink(failoverVia(BRAVO, 1)));
+    }
+
+    @Test
+    void restoresRouteImmediatelyWhenLenderFailsAndUplinkIsHealthy() {
+        failOverToBravo();
+        poll(Health.HEALTHY);
+        submit(new UplinkFailoverInput.Refused(failoverVia(BRAVO, 1)));
+        assertThat(state).isInstanceOf(Requesting.class);
+        poll(uplink(Health.HEALTHY, true), false);
+        assertThat(state).isEqualTo(new Direct());
+        assertThat(commands).containsExactly(new RestoreGuestRoute("br0"));
+    }
+
+    @Test
+    void lenderMustReachGatewayWhenRequesterCannot() {
+        poll(Health.DEGRADED);
+        assertThat(commands).containsExactly(new RequestUplink(failoverVia(BRAVO, 1), true));
+        var loans = new UplinkFailoverLoans(Map.of());
+        assertThat(loans.onRequest(failoverVia(BRAVO, 1), true, uplink(Health.HEALTHY, true)).commands())
+                .containsExactly(
+                        new UplinkFailoverCommand.Refuse(
+                                failoverVia(BRAVO, 1), "it cannot reach the gateway either"));
+    }
+
+    @Test
+    void releasesUnrequestedTunnel() {
+        submit(new UplinkFailoverInput.Opened(failoverVia(BRAVO, 1)));
+        assertThat(commands).containsExactly(new ReleaseUplink(failoverVia(BRAVO, 1)));
+        failOverToBravo();
+        submit(new UplinkFailoverInput.Opened(failoverVia(CHARLIE, 9)));
+        assertThat(commands).containsExactly(new ReleaseUplink(failoverVia(CHARLIE, 9)));
+    }
+
+    @Test
+    void lendsUplinkOnlyWhileItIsHealthy() {
+        var failover = new UplinkFailover("br0", BRAVO, ALPHA, 1);
+        var noLoans = new UplinkFailoverLoans(Map.of());
+        assertThat(noLoans.onRequest(failover, false, uplink(Health.UNKNOWN, false)).commands())
+                .containsExactly(new UplinkFailoverCommand.Refuse(failover, ""));
+        var afterLending = noLoans.onRequest(failover, false, uplink(Health.HEALTHY, false));
+        assertThat(afterLending.commands()).containsExactly(new UplinkFailoverCommand.Lend(failover));
+        assertThat(afterLending.state().onPoll(uplink(Health.FAILED, false), false).commands())
+                .containsExactly(
+                        new UplinkFailoverCommand.EndLoan(failover), new UplinkFailoverCommand.Refuse(failover, ""));
+    }
+
+    @Test
+    void loanExpiresTenPollsAfterLastRequest() {
+        var failover = new UplinkFailover("br0", BRAVO, ALPHA, 1);
+        var loans =
+                new UplinkFailoverLoans(Map.of())
+                        .onRequest(failover, false, uplink(Health.HEALTHY, false))
+                        .state();
+        var issuedCommands = new ArrayList<UplinkFailoverCommand>();
+        for (int polls = 0; polls < 10; polls++) {
+            var transition = loans.onPoll(uplink(Health.HEALTHY, false), true);
+            loans = transition.state();
+            issuedCommands.addAll(transition.commands());
+        }
+        assertThat(issuedCommands).isEmpty();
+        assertThat(loans.onPoll(uplink(Health.HEALTHY, false), true).commands())
+                .containsExactly(new UplinkFailoverCommand.EndLoan(failover));
+    }
+
+    @Test
+    void newTunnelReplacesOldTunnelOfSameServer() {
+        var oldTunnel = new UplinkFailover("br0", BRAVO, ALPHA, 1);
+        var newTunnel = new UplinkFailover("br0", BRAVO, ALPHA, 2);
+        var loans = new UplinkFailoverLoans(Map.of(oldTunnel, 0));
+        assertThat(loans.onRequest(newTunnel, false, uplink(Health.HEALTHY, false)).commands())
+                .containsExactly(new UplinkFailoverCommand.EndLoan(oldTunnel), new UplinkFailoverCommand.Lend(newTunnel));
+    }
+}

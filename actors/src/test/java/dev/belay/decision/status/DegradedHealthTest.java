@@ -1,0 +1,91 @@
+package dev.belay.decision.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Component.Health;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.DesiredState;
+import dev.belay.model.NicSpec;
+import dev.belay.model.ServerName;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+class DegradedHealthTest {
+    private static final VmState.Lockstep LOCKSTEP_VM =
+            (VmState.Lockstep) ObservedClusterBuilder.lockstepVm("web", new ServerName("alpha"), new ServerName("beta"));
+
+    @Test
+    void guestShutdownDegradesHealthButNeedsNoAttention() {
+        var vm = LOCKSTEP_VM.vm().withDesiredState(DesiredState.STOPPED, false);
+        var status =
+                HealthSummary.of(
+                        new ObservedClusterBuilder()
+                                .withVms(new VmState.Stopping(vm, LOCKSTEP_VM.primary(), false, true))
+                                .build());
+        assertThat(status.summary()).isEqualTo("web is shutting down");
+        assertThat(status.health()).isEqualTo(Health.DEGRADED);
+        assertThat(status.needsAttention()).isFalse();
+        assertThat(HealthSummary.of(new ObservedClusterBuilder().withVms(new VmState.Stopped(vm)).build()).health())
+                .isEqualTo(Health.HEALTHY);
+    }
+
+    @Test
+    void ipv6OnlyGuestInLockstepNeedsAttention() {
+        assertThat(healthWithGuestAddresses("fd00::7").concerns())
+                .singleElement()
+                .satisfies(
+                        concern -> assertThat(concern.explanation()).contains("IPv6", "--level component"));
+        assertThat(healthWithGuestAddresses("fd00::7", "192.0.2.7").concerns()).isEmpty();
+    }
+
+    private static HealthSummary healthWithGuestAddresses(String... addresses) {
+        var spec =
+                LOCKSTEP_VM.vm()
+                        .spec()
+                        .withNics(
+                                Stream.of(addresses)
+                                        .map(address ->
+                                                new NicSpec("br0", "", Optional.of(address)))
+                                        .toList());
+        return HealthSummary.of(
+                new ObservedClusterBuilder()
+                        .withVms(
+                                new VmState.Lockstep(
+                                        LOCKSTEP_VM.vm().withIntent(LOCKSTEP_VM.vm().intent().withSpec(spec)),
+                                        LOCKSTEP_VM.primary(),
+                                        LOCKSTEP_VM.secondary()))
+                        .build());
+    }
+
+    @Test
+    void clusterIsNotHealthyWhileGuestReboots() {
+        var status =
+                HealthSummary.of(
+                        new ObservedClusterBuilder()
+                                .withVms(new VmState.Stopping(LOCKSTEP_VM.vm(), LOCKSTEP_VM.primary(), false, true))
+                                .build());
+        assertThat(status.summary()).isEqualTo("web is rebooting");
+        assertThat(status.health()).isNotEqualTo(Health.HEALTHY);
+        assertThat(status.needsAttention()).isFalse();
+    }
+
+    @Test
+    void failoverDrillDegradesHealthAsSoonAsItStarts() {
+        var cluster = new ObservedClusterBuilder().withVms(LOCKSTEP_VM).build();
+        var drill = Concern.drillInProgress(LOCKSTEP_VM.primary().server());
+        var status =
+                HealthSummary.of(
+                        new ObservedCluster(
+                                cluster.view(),
+                                cluster.vms(),
+                                cluster.nodes(),
+                                true,
+                                List.of(),
+                                List.of(drill)));
+        assertThat(status.summary()).contains("drill", "alpha");
+        assertThat(status.health()).isEqualTo(Health.DEGRADED);
+        assertThat(status.needsAttention()).isFalse();
+    }
+}

@@ -1,0 +1,98 @@
+package dev.belay.decision.status;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.DISARM_PERIOD;
+import static dev.belay.decision.Samples.GAMMA;
+import static dev.belay.decision.status.ObservedClusterBuilder.mirroredVm;
+import static dev.belay.decision.status.ObservedClusterBuilder.lockstepVm;
+import static dev.belay.decision.status.ObservedClusterBuilder.sharedDiskVm;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
+
+import dev.belay.decision.status.VmForecast.Outcome;
+import org.junit.jupiter.api.Test;
+
+/** The forecast, by the decisions that would be taken. */
+class FailureForecasterTest {
+    private static final ObservedClusterBuilder CLUSTER =
+            new ObservedClusterBuilder()
+                    .withVms(
+                            sharedDiskVm("db", BETA, 1024, 0),
+                            mirroredVm("web", ALPHA, BETA),
+                            mirroredVm("shop", BETA, ALPHA),
+                            lockstepVm("twin", ALPHA, GAMMA));
+
+    @Test
+    void outcomeDependsOnProtectionLevel() {
+        var forecast = CLUSTER.forecastLossOf(ALPHA);
+
+        assertThat(forecast.summary()).contains("alpha", "all VMs keep running or recover");
+        assertThat(forecast.shortSummary()).isEqualTo("1 VM would restart");
+        assertThat(forecast.vmForecasts())
+                .extracting(
+                        vmForecast -> vmForecast.vm().value(),
+                        VmForecast::outcome,
+                        vmForecast -> vmForecast.server().orElse(ALPHA))
+                .containsExactly(
+                        tuple("shop", Outcome.RUNS_ON, BETA),
+                        tuple("twin", Outcome.TAKEN_OVER, GAMMA),
+                        tuple("web", Outcome.BOOTS, BETA));
+    }
+
+    @Test
+    void predictsWhereRedundancyIsRestoredAfterFailover() {
+        assertThat(CLUSTER.forecastLossOf(ALPHA).vmForecasts())
+                .filteredOn(vmForecast -> vmForecast.outcome() != Outcome.RUNS_ON)
+                .allSatisfy(vmForecast -> assertThat(vmForecast.secondCopyServer()).isPresent());
+    }
+
+    /** There is room for one of them, and the one of higher priority gets it. */
+    @Test
+    void doesNotAssignSameCapacityTwice() {
+        var forecast =
+                new ObservedClusterBuilder()
+                        .withVms(
+                                sharedDiskVm("a", ALPHA, 4000, 0),
+                                sharedDiskVm("z", ALPHA, 4000, 9),
+                                sharedDiskVm("b", BETA, 4000, 0),
+                                sharedDiskVm("c", GAMMA, 8000, 0))
+                        .forecastLossOf(ALPHA);
+
+        assertThat(forecast.summary()).contains("alpha", ", a stays down");
+        assertThat(forecast.vmForecasts().getFirst().server()).contains(BETA);
+        assertThat(forecast.vmForecasts().getLast().explanation()).contains("No server can host");
+    }
+
+    @Test
+    void allVmsPauseWhenQuorumWouldBeLost() {
+        var forecast = new ObservedClusterBuilder().withVms(sharedDiskVm("web", BETA, 1024, 0)).withFencedServer(GAMMA).forecastLossOf(ALPHA);
+
+        assertThat(forecast.summary()).contains("alpha", "all VMs pause");
+        assertThat(forecast.explanation()).contains("gamma is not responding");
+        assertThat(forecast.vmForecasts())
+                .singleElement()
+                .satisfies(vmForecast -> assertThat(vmForecast.outcome()).isEqualTo(Outcome.STANDS_STILL));
+    }
+
+    /** Nobody fences a server then, but pairs need no fencing. */
+    @Test
+    void onlyLockstepVmsRecoverWhileDisarmed() {
+        var forecast =
+                new ObservedClusterBuilder()
+                        .withVms(sharedDiskVm("web", ALPHA, 1024, 0), lockstepVm("twin", ALPHA, GAMMA))
+                        .withDisarmPeriod(DISARM_PERIOD)
+                        .forecastLossOf(ALPHA);
+
+        assertThat(forecast.vmForecasts())
+                .extracting(VmForecast::outcome)
+                .containsExactly(Outcome.TAKEN_OVER, Outcome.STAYS_DOWN);
+        assertThat(forecast.vmForecasts().getLast().explanation()).contains("disarmed");
+    }
+
+    @Test
+    void reportsThatFencedServerIsAlreadyDown() {
+        assertThat(new ObservedClusterBuilder().withFencedServer(ALPHA).forecastLossOf(ALPHA).summary())
+                .contains("alpha", "already down");
+    }
+}

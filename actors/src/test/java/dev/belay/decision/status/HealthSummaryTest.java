@@ -1,0 +1,136 @@
+package dev.belay.decision.status;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.DISARM_PERIOD;
+import static dev.belay.decision.Samples.GAMMA;
+import static dev.belay.decision.status.ObservedClusterBuilder.mirroredVm;
+import static dev.belay.decision.status.ObservedClusterBuilder.lockstepVm;
+import static dev.belay.decision.status.ObservedClusterBuilder.sharedDiskVm;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Component.Health;
+import dev.belay.decision.status.Concern.Kind;
+import dev.belay.decision.status.Concern.Urgency;
+import dev.belay.decision.vm.state.PlacementRefusal;
+import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.VmName;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** The one glance: a sentence, and a line for each cause. */
+class HealthSummaryTest {
+    private static final VmName WEB = new VmName("web");
+    private static final VmName LOCKSTEP_VM = new VmName("twin");
+
+    @Test
+    void healthyClusterHasNoConcerns() {
+        var status =
+                HealthSummary.of(
+                        new ObservedClusterBuilder()
+                                .withVms(
+                                        sharedDiskVm("db", ALPHA, 1024, 0),
+                                        mirroredVm("web", ALPHA, BETA),
+                                        lockstepVm("twin", BETA, GAMMA))
+                                .build());
+
+        assertThat(status.concerns()).isEmpty();
+        assertThat(status.summary()).isEqualTo("All VMs are running and protected");
+        assertThat(status.scope()).isEqualTo("3 VMs, 3 servers");
+        assertThat(status.health()).isEqualTo(Health.HEALTHY);
+        assertThat(status.needsAttention()).isFalse();
+    }
+
+    /** With one of three votes gone, no VM survives the next loss, wherever it runs. */
+    @Test
+    void lostServerCausesSingleConcernThatListsAllAffectedVms() {
+        var status =
+                HealthSummary.of(
+                        new ObservedClusterBuilder()
+                                .withVms(sharedDiskVm("web", BETA, 1024, 0), lockstepVm("twin", BETA, GAMMA))
+                                .withFencedServer(ALPHA)
+                                .build());
+
+        assertThat(status.summary()).contains("none is protected");
+        assertThat(status.health()).isEqualTo(Health.DEGRADED);
+        assertThat(status.concerns())
+                .singleElement()
+                .satisfies(concern -> {
+                    assertThat(concern.id()).isEqualTo("server/alpha");
+                    assertThat(concern.urgency()).isEqualTo(Urgency.SOON);
+                    assertThat(concern.unprotectedVms()).containsExactly(WEB, LOCKSTEP_VM);
+                    assertThat(concern.downVms()).isEmpty();
+                    assertThat(concern.since()).isPresent();
+                    assertThat(concern.remedy()).startsWith("Repair");
+                });
+    }
+
+    @Test
+    void serverLossIsUrgentWhenVmCannotRestart() {
+        var web = sharedDiskVm("web", ALPHA, 8000, 0);
+        var waiting =
+                new Waiting(web.vm(), List.of(new PlacementRefusal(BETA, "it has 100 MiB free", false)));
+
+        var status =
+                HealthSummary.of(
+                        new ObservedClusterBuilder()
+                                .withVms(
+                                        waiting,
+                                        sharedDiskVm("b", BETA, 4096, 0),
+                                        sharedDiskVm("c", GAMMA, 4096, 0))
+                                .withFencedServer(ALPHA)
+                                .build());
+
+        assertThat(status.summary()).isEqualTo("web is down");
+        assertThat(status.health()).isEqualTo(Health.FAILED);
+        assertThat(status.concerns())
+                .singleElement()
+                .satisfies(concern -> {
+                    assertThat(concern.urgency()).isEqualTo(Urgency.NOW);
+                    assertThat(concern.downVms()).containsExactly(WEB);
+                });
+    }
+
+    @Test
+    void capacityShortageIsReportedAsVmConcern() {
+        var huge = sharedDiskVm("huge", BETA, 8192, 0);
+
+        var status = HealthSummary.of(new ObservedClusterBuilder().withVms(huge, sharedDiskVm("web", ALPHA, 8000, 0)).build());
+
+        assertThat(status.concerns())
+                .allSatisfy(concern -> assertThat(concern.kind()).isEqualTo(Kind.VM));
+    }
+
+    @Test
+    void deliberatelyDisarmedFailoverNeedsNoAttention() {
+        var status =
+                HealthSummary.of(
+                        new ObservedClusterBuilder()
+                                .withVms(sharedDiskVm("web", ALPHA, 1024, 0))
+                                .withDisarmPeriod(DISARM_PERIOD)
+                                .build());
+
+        assertThat(status.needsAttention()).isFalse();
+        assertThat(status.concerns())
+                .singleElement()
+                .satisfies(concern -> {
+                    assertThat(concern.kind()).isEqualTo(Kind.DISARMED);
+                    assertThat(concern.unprotectedVms()).containsExactly(WEB);
+                });
+    }
+
+    @Test
+    void reportsVmsAsPossiblyDownWhenQuorumIsLost() {
+        var status =
+                HealthSummary.of(
+                        new ObservedClusterBuilder()
+                                .withVms(sharedDiskVm("web", ALPHA, 1024, 0))
+                                .withFencedServer(BETA)
+                                .withFencedServer(GAMMA)
+                                .build());
+
+        assertThat(status.summary()).contains("web", "possibly down");
+        assertThat(status.concerns().getFirst().kind()).isEqualTo(Kind.VOTES);
+        assertThat(status.concerns().getFirst().downVms()).containsExactly(WEB);
+    }
+}

@@ -1,0 +1,178 @@
+package dev.belay.decision.status;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.E7;
+import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.GAMMA;
+import static dev.belay.decision.Samples.I1;
+import static dev.belay.decision.Samples.PROOF;
+import static dev.belay.decision.Samples.QEMU;
+
+import dev.belay.decision.Samples;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.cluster.DisarmPeriod;
+import dev.belay.decision.cluster.QuorumStatus;
+import dev.belay.decision.server.FailureHistory;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.server.ServerState.Fenced;
+import dev.belay.decision.server.ServerState.Live;
+import dev.belay.decision.server.ServerState.Reservation;
+import dev.belay.decision.server.ServerState.Server;
+import dev.belay.decision.status.ObservedNode.Status;
+import dev.belay.decision.vm.fit.StartOrder;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.model.DesiredState;
+import dev.belay.model.DiskKind;
+import dev.belay.model.Epoch;
+import dev.belay.model.ProtectionLevel;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Three servers that vote, and VMs on them, as a node sees them. */
+public final class ObservedClusterBuilder {
+    private static final int SERVER_MEMORY_MIB = 8192;
+
+    private final List<Present> vms = new ArrayList<>();
+    private final List<ServerName> fencedServers = new ArrayList<>();
+    private Optional<DisarmPeriod> disarmPeriod = Optional.empty();
+
+    public ObservedClusterBuilder withVms(Present... newVms) {
+        vms.addAll(List.of(newVms));
+        return this;
+    }
+
+    public ObservedClusterBuilder withFencedServer(ServerName server) {
+        fencedServers.add(server);
+        return this;
+    }
+
+    public ObservedClusterBuilder withDisarmPeriod(DisarmPeriod period) {
+        disarmPeriod = Optional.of(period);
+        return this;
+    }
+
+    /** Boots anywhere, as its disk is shared. */
+    public static Present sharedDiskVm(String name, ServerName server, int memoryMiB, int priority) {
+        var spec =
+                Samples.spec(new VmName(name), DiskKind.SHARED)
+                        .withMemoryMiB(memoryMiB)
+                        .withPriority(priority);
+        return new Running(
+                Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).with(E7), runRight(spec, E7, server));
+    }
+
+    /** Has a copy of its disk on another server. */
+    public static Present mirroredVm(String name, ServerName server, ServerName mirrorServer) {
+        var spec = Samples.spec(new VmName(name), DiskKind.MIRRORED);
+        var vm =
+                Vm.create(spec, DesiredState.RUNNING, Epoch.NONE)
+                        .with(E8)
+                        .withRunRecorded()
+                        .withSecondarySearch(1, List.of())
+                        .withMirror(runRight(spec, E8, mirrorServer))
+                        .withUpToDateDisksOn(server);
+        return new Running(vm, runRight(spec, E7, server));
+    }
+
+    public static Present lockstepVm(String name, ServerName server, ServerName secondaryServer) {
+        var spec = Samples.spec(new VmName(name), DiskKind.MIRRORED).atLevel(ProtectionLevel.SYSTEM);
+        var vm = Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).with(E8).withRunRecorded().withUpToDateDisksOn(server, secondaryServer);
+        return new Lockstep(vm, runRight(spec, E7, server), runRight(spec, E8, secondaryServer));
+    }
+
+    private static RunRight runRight(VmSpec spec, Epoch epoch, ServerName server) {
+        return new RunRight(spec.name(), epoch, server, I1);
+    }
+
+    public ObservedCluster build() {
+        var servers = List.of(ALPHA, BETA, GAMMA);
+        return new ObservedCluster(
+                StartOrder.withRelatedVms(
+                        new ClusterView(
+                                        servers.stream().map(this::view).toList(),
+                                        disarmPeriod,
+                                        List.of())
+                                .with(new QuorumStatus(servers, fencedServers)),
+                        vms,
+                        _ -> false,
+                        vms.stream()
+                                .flatMap(vm -> vm.vm().spec().after().stream())
+                                .collect(Collectors.toSet())),
+                vms,
+                servers.stream().map(this::node).toList(),
+                true,
+                List.of(),
+                List.of());
+    }
+
+    public ObservedNode node(ServerName name) {
+        boolean isFenced = fencedServers.contains(name);
+        return new ObservedNode(
+                name,
+                true,
+                isFenced ? Status.FENCED : Status.UP,
+                state(name),
+                isFenced ? "It is fenced." : "It is up.",
+                List.of(),
+                Optional.empty(),
+                false,
+                Optional.empty(),
+                Optional.empty());
+    }
+
+    private ServerState state(ServerName name) {
+        var server = new Server(name, I1, "boot", SERVER_MEMORY_MIB, Optional.empty());
+        var reservations = new HashMap<VmName, Reservation>();
+        vmsOn(name)
+                .forEach(vm ->
+                        reservations.put(
+                                vm.vm().spec().name(),
+                                new Reservation(vm.vm().epoch(), vm.vm().spec().memoryMiB())));
+        return fencedServers.contains(name)
+                ? new Fenced(server, PROOF, FailureHistory.NONE)
+                : new Live(server, reservations, FailureHistory.NONE, Optional.empty());
+    }
+
+    private Stream<Present> vmsOn(ServerName name) {
+        return vms.stream()
+                .filter(vm ->
+                        Stream.concat(RunRights.current(vm).stream(), RunRights.secondary(vm).stream())
+                                .anyMatch(runRight -> runRight.server().equals(name)));
+    }
+
+    private ServerView view(ServerName name) {
+        boolean isUp = !fencedServers.contains(name);
+        int usedMiB = vmsOn(name).mapToInt(vm -> vm.vm().spec().memoryMiB()).sum();
+        return new ServerView(
+                name,
+                I1,
+                isUp,
+                isUp,
+                false,
+                false,
+                false,
+                isUp ? SERVER_MEMORY_MIB - usedMiB : 0,
+                SERVER_MEMORY_MIB,
+                Optional.empty(),
+                Optional.of(QEMU));
+    }
+
+    public Forecast forecastLossOf(ServerName server) {
+        return FailureForecaster.forecast(node(server), build(), AT);
+    }
+}

@@ -1,0 +1,304 @@
+package dev.belay.decision.vm.life;
+
+import static dev.belay.decision.Samples.applyEvents;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmEventHandler;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** What holds of each decision about a VM, whatever led to it. */
+public final class VmDecisionInvariants {
+    private VmDecisionInvariants() {}
+
+    public static void check(VmState initialState, VmInput input, Accepted<VmEvent, VmAction> decision) {
+        var state = initialState;
+        Optional<RunRight> activeRunRight = RunRights.current(initialState);
+        Optional<RunRight> grantedRunRight = Optional.empty();
+        for (var event : decision.events()) {
+            var epochBeforeEvent = VmStateMachine.lastEpoch(state);
+            var stateBeforeEvent = state;
+            state = VmEventHandler.apply(state, event);
+            switch (event) {
+                case VmEvent.RunRightGranted(_, var runRight) -> {
+                    var upToDate = upToDateServers(stateBeforeEvent);
+                    assertThat(upToDate.isEmpty() || upToDate.contains(runRight.server()))
+                            .as("%s finds its newest bytes on %s", runRight, upToDate)
+                            .isTrue();
+                    assertThat(activeRunRight).as("a right is out while %s is granted", runRight).isEmpty();
+                    assertThat(runRight.epoch()).as("one more").isEqualTo(epochBeforeEvent.next());
+                    assertThat(VmStateMachine.lastEpoch(state)).isEqualTo(runRight.epoch());
+                    activeRunRight = Optional.of(runRight);
+                    grantedRunRight = activeRunRight;
+                }
+                case VmEvent.ReplicaEnded(_, var runRight, _, _) -> {
+                    assertThat(activeRunRight).contains(runRight);
+                    assertThat(isTerminationReport(input, runRight)).as("%s ends %s", input, runRight).isTrue();
+                    assertOtherCopiesOutdated(state, stateBeforeEvent, runRight);
+                    activeRunRight = Optional.empty();
+                }
+                case VmEvent.StartFailed(_, var runRight, _, _) -> {
+                    assertThat(activeRunRight).contains(runRight);
+                    assertThat(input)
+                            .isInstanceOfSatisfying(
+                                    VmInput.ReplicaStartFailed.class,
+                                    failed -> {
+                                        assertThat(failed.runRight()).isEqualTo(runRight);
+                                        assertThat(failed.neverRan()).isTrue();
+                                    });
+                    assertThat(upToDateServers(state)).isEqualTo(upToDateServers(stateBeforeEvent));
+                    activeRunRight = Optional.empty();
+                }
+                case VmEvent.FailoverBegan(_, _, _, var lostReplica, var fencing)
+                        when fencing
+                                && (stateBeforeEvent instanceof VmState.Starting
+                                        || stateBeforeEvent instanceof VmState.Stopping) ->
+                        assertOtherCopiesOutdated(state, stateBeforeEvent, lostReplica);
+                case VmEvent.VmStarted(_, var runRight, _) -> {
+                    assertThat(mirror(stateBeforeEvent)).isEmpty();
+                    assertOtherCopiesOutdated(state, stateBeforeEvent, runRight);
+                }
+                case VmEvent.LossProved(_, var runRight, _) -> {
+                    assertThat(activeRunRight).contains(runRight);
+                    assertThat(input)
+                            .isInstanceOfSatisfying(
+                                    VmInput.FenceProved.class,
+                                    proved -> {
+                                        assertThat(proved.server()).isEqualTo(runRight.server());
+                                        assertThat(
+                                                        runRight.incarnation()
+                                                                .isAfter(proved.incarnation()))
+                                                .isFalse();
+                                    });
+                    activeRunRight = Optional.empty();
+                }
+                case VmEvent.PairGranted(_, var primary, var secondary) -> {
+                    assertThat(VmStateMachine.vm(state).isGrowing() && diskLender(stateBeforeEvent).isEmpty())
+                            .as("a second copy of disks that still have to grow")
+                            .isFalse();
+                    assertThat(activeRunRight).contains(primary);
+                    // Or it follows its disks to the one that lends them.
+                    assertThat(diskLender(stateBeforeEvent).orElse(secondary)).isEqualTo(secondary);
+                    assertThat(secondary.epoch())
+                            .isEqualTo(diskLender(stateBeforeEvent).isPresent() ? epochBeforeEvent : epochBeforeEvent.next());
+                    assertThat(secondary.server()).isNotEqualTo(primary.server());
+                }
+                case VmEvent.LockstepReached(_, var primary, var secondary) ->
+                        assertThat(input)
+                                .isInstanceOfSatisfying(
+                                        VmInput.SyncConfirmed.class,
+                                        confirmed -> {
+                                            assertThat(confirmed.primary()).isEqualTo(primary);
+                                            assertThat(confirmed.secondary()).isEqualTo(secondary);
+                                        });
+                case VmEvent.MirrorReached(_, var primary, var mirror) -> {
+                    assertThat(input).isEqualTo(new VmInput.SyncConfirmed(primary, mirror));
+                    assertThat(stateBeforeEvent)
+                            .isInstanceOfSatisfying(
+                                    VmState.Syncing.class,
+                                    syncing -> {
+                                        assertThat(syncing.purpose()).isEqualTo(PairPurpose.MIRROR);
+                                        assertThat(syncing.primary()).isEqualTo(primary);
+                                        assertThat(syncing.secondary()).isEqualTo(mirror);
+                                    });
+                    assertThat(upToDateServers(state)).containsOnly(primary.server(), mirror.server());
+                    assertThat(mirror(state)).contains(mirror);
+                }
+                // Or what writes to both may write to one.
+                case VmEvent.MirrorEnded(_, var primary, var mirror, _) -> {
+                    assertThat(mirror(stateBeforeEvent)).contains(mirror);
+                    assertThat(mirror(state)).isEmpty();
+                    assertThat(stateBeforeEvent)
+                            .isInstanceOfAny(VmState.Waiting.class, VmState.FailingOver.class);
+                    assertThat(upToDateServers(state)).isSubsetOf(primary.server(), mirror.server());
+                    assertThat(upToDateServers(state)).contains(mirror.server());
+                }
+                case VmEvent.LocalDisksOutdated(_, var primary, var mirror, _) -> {
+                    assertThat(activeRunRight).contains(primary);
+                    assertThat(mirror(stateBeforeEvent)).contains(mirror);
+                    assertThat(diskLender(stateBeforeEvent)).isEmpty();
+                    assertThat(diskLender(state)).contains(mirror);
+                }
+                case VmEvent.SoloGranted(_, var winner, var loser, _)
+                        when diskLender(stateBeforeEvent).isPresent() -> {
+                    assertThat(input).isEqualTo(new VmInput.GuestSent(loser, winner));
+                    assertThat(activeRunRight).contains(loser);
+                    assertThat(diskLender(stateBeforeEvent)).contains(winner);
+                    assertThat(upToDateServers(state)).isEqualTo(Set.of(winner.server()));
+                    assertThat(VmStateMachine.vm(state).terminatingReplicas()).contains(loser);
+                    activeRunRight = Optional.of(winner);
+                }
+                case VmEvent.SoloGranted(_, var winner, var loser, _)
+                        when mirror(stateBeforeEvent).isPresent() -> {
+                    assertThat(activeRunRight).as("only what writes goes on").contains(winner);
+                    assertThat(mirror(stateBeforeEvent)).contains(loser);
+                    assertThat(upToDateServers(state)).isEqualTo(Set.of(winner.server()));
+                    assertThat(VmStateMachine.vm(state).terminatingReplicas()).contains(loser);
+                }
+                case VmEvent.SoloGranted(_, var winner, var loser, _)
+                        when stateBeforeEvent instanceof VmState.Syncing syncing -> {
+                    assertThat(syncing.purpose()).isEqualTo(PairPurpose.MIGRATION);
+                    assertThat(input).isEqualTo(new VmInput.SyncConfirmed(loser, winner));
+                    assertThat(winner).isEqualTo(syncing.secondary());
+                    assertThat(loser).isEqualTo(syncing.primary());
+                    assertThat(VmStateMachine.vm(state).terminatingReplicas()).contains(loser);
+                    activeRunRight = Optional.of(winner);
+                }
+                case VmEvent.SoloGranted(_, var winner, var loser, _) -> {
+                    assertThat(stateBeforeEvent)
+                            .isInstanceOfSatisfying(
+                                    VmState.Lockstep.class,
+                                    pair ->
+                                            assertThat(List.of(winner, loser))
+                                                    .containsExactlyInAnyOrder(
+                                                            pair.primary(), pair.secondary()));
+                    assertThat(upToDateServers(state)).isEqualTo(Set.of(winner.server()));
+                    activeRunRight = Optional.of(winner);
+                }
+                case VmEvent.LoserEnded(_, var runRight, _) -> {
+                    assertThat(VmStateMachine.vm(stateBeforeEvent).terminatingReplicas()).contains(runRight);
+                    assertThat(
+                                    stateBeforeEvent instanceof VmState.FailingOver
+                                            ? input.equals(new VmInput.PeerVouchExpired(runRight))
+                                            : isTerminationReport(input, runRight)
+                                                    || isSuperseded(input, runRight)
+                                                    || input instanceof VmInput.ServerLost
+                                                    || input instanceof VmInput.FenceProved)
+                            .as("%s ends %s", input, runRight)
+                            .isTrue();
+                }
+                case VmEvent.VmReverted _ -> {
+                    assertThat(activeRunRight).isEmpty();
+                    assertThat(upToDateServers(state)).isEmpty();
+                    assertThat(VmStateMachine.vm(state).diskHistory().owns(epochBeforeEvent))
+                            .as("an old copy still counts")
+                            .isFalse();
+                }
+                case VmEvent.DiskGrowthEnded _ -> assertThat(upToDateServers(state)).hasSize(1);
+                case VmEvent.FailoverEnded(_, var report) -> {
+                    assertThat(report.steps()).isNotEmpty();
+                    boolean stopRequested = report.steps().getLast().description().startsWith("stop requested");
+                    assertThat(report.endedAt().isPresent() && report.to().isPresent())
+                            .as("an end: it runs again, or is not wanted any more: %s", report)
+                            .isNotEqualTo(stopRequested);
+                }
+                default -> assertThat(VmStateMachine.lastEpoch(state)).as("%s", event).isEqualTo(epochBeforeEvent);
+            }
+            assertThat(RunRights.current(state))
+                    .as("the right that is out after %s", event)
+                    .isEqualTo(activeRunRight);
+            if (state instanceof VmState.Present present) {
+                assertThat(
+                                present.vm().mirror().isEmpty()
+                                        || present instanceof VmState.Running
+                                        || present instanceof VmState.Stopping
+                                        || present instanceof VmState.FailingOver
+                                        || present instanceof VmState.Pairing
+                                        || (present instanceof VmState.Syncing
+                                                && diskLender(present).isPresent())
+                                        || present instanceof VmState.Waiting)
+                        .as("nothing writes to a mirror: %s", state)
+                        .isTrue();
+                assertThat(present.vm().terminatingReplicas())
+                        .as("what lost never comes back: %s", state)
+                        .noneMatch(runRight ->
+                                RunRights.current(present).filter(runRight::equals).isPresent()
+                                        || RunRights.secondary(present)
+                                                .filter(runRight::equals)
+                                                .isPresent());
+            }
+        }
+        assertThat(mirror(state).isEmpty() || RunRights.current(state).isPresent())
+                .as("a mirror of what runs: %s", state)
+                .isTrue();
+        for (var action : decision.actions()) {
+            switch (action) {
+                case VmAction.StartReplica(var runRight, _, _) -> assertThat(grantedRunRight).contains(runRight);
+                case VmAction.StopReplica(var runRight, _) ->
+                        assertThat(runRight.epoch().isAfter(VmStateMachine.lastEpoch(initialState))).isFalse();
+                case VmAction.GoSolo(var winner, var loser) -> {
+                    assertThat(activeRunRight).as("%s", action).contains(winner);
+                    assertThat(loser).isNotEqualTo(winner);
+                    assertThat(RunRights.secondary(state)).isNotEqualTo(Optional.of(loser));
+                    assertThat(RunRights.secondary(state).isEmpty() || mirror(state).isPresent())
+                            .as("%s on %s", action, state)
+                            .isTrue();
+                }
+                case VmAction.PrepareSecondary(var secondary, var primary, _, _, _) -> {
+                    assertThat(activeRunRight).contains(primary);
+                    assertThat(RunRights.secondary(state)).contains(secondary);
+                }
+                // Or its answer would not say that the primary has said so, too.
+                case VmAction.AwaitSync(var secondary, var primary) ->
+                        assertThat(input)
+                                .isInstanceOfSatisfying(
+                                        VmInput.SyncCompleted.class,
+                                        completed -> {
+                                            assertThat(completed.primary()).isEqualTo(primary);
+                                            assertThat(completed.secondary()).isEqualTo(secondary);
+                                        });
+                case VmAction.StartSync(var primary, var secondary, _) -> {
+                    assertThat(activeRunRight).contains(primary);
+                    assertThat(RunRights.secondary(state)).contains(secondary);
+                }
+                default -> {}
+            }
+        }
+        assertThat(applyEvents(initialState, decision.events())).as("replay").isEqualTo(state);
+    }
+
+    /**
+     * Its guest may have written there, so no other copy may ever be started from, but the one that
+     * got all that it wrote.
+     */
+    private static void assertOtherCopiesOutdated(VmState state, VmState before, RunRight runRight) {
+        if (VmStateMachine.vm(state).spec().isMirrored()) {
+            var expected =
+                    Stream.concat(
+                                    diskLender(before).isPresent() ? Stream.of() : Stream.of(runRight),
+                                    mirror(before).stream())
+                            .map(RunRight::server)
+                            .collect(Collectors.toSet());
+            assertThat(upToDateServers(state)).as("%s may have written", runRight).isEqualTo(expected);
+        }
+    }
+
+    private static Optional<RunRight> diskLender(VmState state) {
+        return state instanceof VmState.Present present ? present.vm().diskLender() : Optional.empty();
+    }
+
+    private static Optional<RunRight> mirror(VmState state) {
+        return state instanceof VmState.Present present ? present.vm().mirror() : Optional.empty();
+    }
+
+    private static Set<ServerName> upToDateServers(VmState state) {
+        return state instanceof VmState.Present present ? present.vm().upToDateServers() : Set.of();
+    }
+
+    private static boolean isSuperseded(VmInput input, RunRight runRight) {
+        return input instanceof VmInput.ReplicaStarted(var newer, _, _)
+                && newer.server().equals(runRight.server())
+                && newer.incarnation().equals(runRight.incarnation())
+                && newer.epoch().isAfter(runRight.epoch());
+    }
+
+    private static boolean isTerminationReport(VmInput input, RunRight runRight) {
+        return switch (input) {
+            case VmInput.ReplicaGone(var terminated, _, _) -> terminated.equals(runRight);
+            case VmInput.ReplicaStartFailed(var failed, _, _, _) -> failed.equals(runRight);
+            default -> false;
+        };
+    }
+}

@@ -1,0 +1,70 @@
+package dev.belay.backup;
+
+import dev.belay.model.ByteCount;
+import dev.belay.os.TimeMark;
+import dev.belay.os.Tool;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.util.Optional;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import java.util.function.Function;
+
+/**
+ * Verifies a backup while another program reads the same files, so that both share the page cache.
+ * Closing it cancels the verification.
+ */
+public final class BackgroundVerification implements AutoCloseable {
+    private static final long POLL_MILLIS = 100;
+
+    private final FutureTask<Optional<String>> result;
+    private volatile ByteCount verifiedBytes = new ByteCount(0, 0);
+    private volatile TimeMark lastProgress = TimeMark.now();
+
+    /** Starts a verification, which reports its progress and returns the damage that it finds. */
+    public BackgroundVerification(Function<Consumer<ByteCount>, Optional<String>> verification) {
+        result = new FutureTask<>(() -> verification.apply(this::onProgress));
+        Thread.ofPlatform().daemon().name("backup-check").start(result);
+    }
+
+    private void onProgress(ByteCount bytes) {
+        if (Thread.currentThread().isInterrupted()) {
+            throw new CancellationException();
+        }
+        verifiedBytes = bytes;
+        lastProgress = TimeMark.now();
+    }
+
+    /**
+     * Waits for the result.
+     *
+     * @param progress is called several times a second, and throws to stop waiting
+     */
+    public Optional<String> await(Consumer<ByteCount> progress) throws IOException {
+        while (true) {
+            try {
+                return result.get(POLL_MILLIS, TimeUnit.MILLISECONDS);
+            } catch (TimeoutException _) {
+                if (lastProgress.isOlderThan(Tool.STALL_TIMEOUT)) {
+                    throw new HypervisorException(
+                            "The backup storage has stopped responding. Check its mount.", true);
+                }
+                progress.accept(verifiedBytes);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new IOException(e);
+            } catch (ExecutionException e) {
+                throw new IOException(e.getCause());
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        result.cancel(true);
+    }
+}

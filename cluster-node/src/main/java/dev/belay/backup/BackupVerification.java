@@ -1,0 +1,172 @@
+package dev.belay.backup;
+
+import dev.belay.model.ByteCount;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import java.util.stream.Stream;
+
+/**
+ * The result of comparing a backup with its checksums.
+ *
+ * @param problems what is damaged, one phrase per file
+ */
+public record BackupVerification(Integrity result, List<String> problems) {
+    public enum Integrity {
+        INTACT,
+        /** All files are there, but the backup was made by 0.2.0, without checksums. */
+        UNVERIFIABLE,
+        DAMAGED
+    }
+
+    /** Reads every file of the backup, and the images that it depends on. */
+    public static BackupVerification of(BackupDirectory backup, Consumer<ByteCount> progress) {
+        return of(backup, progress, new HashMap<>());
+    }
+
+    /**
+     * @param resultCache the results for files that were read before, so that a chain is read only once
+     */
+    public static BackupVerification of(
+            BackupDirectory backup,
+            Consumer<ByteCount> progress,
+            Map<Path, Optional<String>> resultCache) {
+        var problems = new ArrayList<>(findMissingFiles(backup));
+        // Disk by disk, which is the order in which a backup reads its chain.
+        var files =
+                new TreeMap<Path, Checksum>(
+                        Comparator.comparing(Path::getFileName)
+                                .thenComparing(Comparator.reverseOrder()));
+        checksums(backup).forEach((name, checksum) -> files.put(backup.path().resolve(name), checksum));
+        if (problems.isEmpty()) {
+            for (var ancestor : BackupChain.ancestors(backup)) {
+                checksums(ancestor).forEach((name, checksum) -> files.put(ancestor.path().resolve(name), checksum));
+                files.remove(ancestor.path().resolve(BackupDirectory.SPEC_FILE));
+            }
+            var blockListener =
+                    Checksum.cumulativeProgress(
+                            files.values().stream().mapToLong(Checksum::bytes).sum(), progress);
+            files.forEach((file, checksum) ->
+                    resultCache.computeIfAbsent(file, _ -> findMismatch(file, checksum, blockListener))
+                            .map(problem ->
+                                    file.startsWith(backup.path())
+                                            ? problem
+                                            : ancestorProblem(
+                                                    new BackupDirectory(file.resolveSibling("")),
+                                                    problem))
+                            .ifPresent(problems::add));
+        }
+        var resultIfUndamaged = files.isEmpty() ? Integrity.UNVERIFIABLE : Integrity.INTACT;
+        return new BackupVerification(
+                problems.isEmpty() ? resultIfUndamaged : Integrity.DAMAGED, List.copyOf(problems));
+    }
+
+    /** Finds what can be seen without reading the images: missing and truncated files. */
+    public static List<String> findMissingFiles(BackupDirectory backup) {
+        var problems = new ArrayList<>(findMissingFilesIgnoringAncestors(backup));
+        var chain = BackupChain.ancestors(backup);
+        for (var ancestor : chain) {
+            if (!Files.isDirectory(ancestor.path(), LinkOption.NOFOLLOW_LINKS)) {
+                problems.add(
+                        "it depends on the backup %s, which is missing".formatted(ancestor.name()));
+            } else if (!ancestor.hasManifest()) {
+                problems.add(ancestorProblem(ancestor, BackupDirectory.MANIFEST_FILE + " is missing"));
+            } else {
+                findMissingFilesIgnoringAncestors(ancestor).forEach(problem -> problems.add(ancestorProblem(ancestor, problem)));
+            }
+        }
+        if (chain.size() >= BackupChain.MAX_LENGTH) {
+            problems.add(
+                    "its chain is circular or has more than %d backups"
+                            .formatted(BackupChain.MAX_LENGTH));
+        }
+        return problems.stream().distinct().toList();
+    }
+
+    private static String ancestorProblem(BackupDirectory ancestor, String problem) {
+        return "it depends on the backup %s, where %s".formatted(ancestor.name(), problem);
+    }
+
+    private static Map<String, Checksum> checksums(BackupDirectory backup) {
+        return backup.manifest().map(BackupManifest::files).orElse(Map.of());
+    }
+
+    private static List<String> findMissingFilesIgnoringAncestors(BackupDirectory backup) {
+        if (backup.isUnfinished()) {
+            return List.of("it was never completed");
+        }
+        if (backup.specification().isEmpty()) {
+            return List.of(BackupDirectory.SPEC_FILE + " is missing or invalid");
+        }
+        if (!backup.hasManifest()) {
+            return backup.imageNames().stream()
+                    .filter(image -> backup.diskSize(image).isEmpty())
+                    .map(image -> image + " is missing or not a qcow2 image")
+                    .toList();
+        }
+        var files = backup.manifest().map(BackupManifest::files).orElse(Map.of());
+        if (!files.containsKey(BackupDirectory.SPEC_FILE)
+                || !files.keySet().containsAll(backup.imageNames())) {
+            return List.of(BackupDirectory.MANIFEST_FILE + " is invalid or does not list all files");
+        }
+        var problems = new ArrayList<String>();
+        files.forEach((name, checksum) -> {
+            var file = backup.path().resolve(name).toFile();
+            if (!file.isFile()) {
+                problems.add(name + " is missing");
+            } else if (file.length() != checksum.bytes()) {
+                problems.add(
+                        "%s has %d bytes instead of %d"
+                                .formatted(name, file.length(), checksum.bytes()));
+            }
+        });
+        return problems;
+    }
+
+    /** Checks one disk image; empty if it is intact or belongs to no backup with checksums. */
+    public static Optional<String> verifyImage(Path image, Consumer<ByteCount> progress) {
+        var backup = new BackupDirectory(image.resolveSibling(""));
+        var name = String.valueOf(image.getFileName());
+        long total =
+                Stream.concat(Stream.of(backup), BackupChain.ancestors(backup).stream())
+                        .flatMap(chainMember -> Stream.ofNullable(checksums(chainMember).get(name)))
+                        .mapToLong(Checksum::bytes)
+                        .sum();
+        var blockListener = Checksum.cumulativeProgress(total, progress);
+        return findMismatch(backup, name, blockListener)
+                .or(() ->
+                        BackupChain.ancestors(backup).stream()
+                                .flatMap(chainMember ->
+                                        findMismatch(chainMember, name, blockListener)
+                                                .map(problem -> ancestorProblem(chainMember, problem))
+                                                .stream())
+                                .findFirst());
+    }
+
+    private static Optional<String> findMismatch(
+            BackupDirectory backup, String name, LongConsumer progress) {
+        return Optional.ofNullable(checksums(backup).get(name))
+                .flatMap(checksum -> findMismatch(backup.path().resolve(name), checksum, progress));
+    }
+
+    private static Optional<String> findMismatch(Path file, Checksum expected, LongConsumer progress) {
+        try {
+            return Checksum.of(file, progress).equals(expected)
+                    ? Optional.empty()
+                    : Optional.of(file.getFileName() + " does not match its checksum");
+        } catch (IOException e) {
+            return Optional.of(
+                    "%s cannot be read (%s)".formatted(file.getFileName(), e.getMessage()));
+        }
+    }
+}

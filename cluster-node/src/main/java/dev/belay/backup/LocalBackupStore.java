@@ -1,0 +1,173 @@
+package dev.belay.backup;
+
+import dev.belay.job.ProgressLine;
+import dev.belay.job.ProgressJob;
+import dev.belay.job.ProgressChannel;
+import dev.belay.model.ListedBackup;
+import dev.belay.model.VmName;
+import dev.belay.os.Await;
+import dev.belay.replica.BackupStore;
+import dev.belay.replica.GuestChannel;
+import dev.belay.replica.RemovalGuard;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Semaphore;
+import java.util.function.Consumer;
+
+/** {@link BackupStore} on this server's file systems. */
+public final class LocalBackupStore implements BackupStore {
+    /** The list has to fit into one message. */
+    private static final int MAX_LISTED = 200;
+
+    /** Storage that hangs must not collect threads. */
+    private final Semaphore ioThreadPermits = new Semaphore(8);
+
+    private final AdmissionControl admission;
+    private volatile RemovalGuard guard = RemovalGuard.NONE;
+
+    /** Runs work on this many bytes once the server has capacity for it. */
+    public interface AdmissionControl {
+        void run(long bytes, Consumer<String> waitListener, Await.Step work) throws IOException;
+    }
+
+    public LocalBackupStore() {
+        this((_, _, work) -> work.run());
+    }
+
+    public LocalBackupStore(AdmissionControl admission) {
+        this.admission = admission;
+    }
+
+    @Override
+    public void setRemovalGuard(RemovalGuard guard) {
+        this.guard = guard;
+    }
+
+    public RemovalGuard guard() {
+        return guard;
+    }
+
+    @Override
+    public CompletionStage<List<ListedBackup>> list(VmName vm, String vmIds, List<String> targets) {
+        var ids = List.of(vmIds.split(" ", -1));
+        return runInBackground(() -> {
+            var backups = new ArrayList<Map.Entry<BackupDirectory, BackupManifest>>();
+            for (var target : targets) {
+                for (var backup :
+                        Files.isDirectory(Path.of(target))
+                                ? BackupDirectory.listIn(Path.of(target))
+                                : List.<BackupDirectory>of()) {
+                    if (backup.name().startsWith(vm + "-")
+                            && !backup.isUnfinished()
+                            && !BackupChain.isMarkedRemoved(backup)) {
+                        backup.manifest()
+                                .filter(manifest ->
+                                        manifest.origin()
+                                                .filter(origin -> ids.contains(origin.vmId()))
+                                                .isPresent())
+                                .ifPresent(manifest -> backups.add(Map.entry(backup, manifest)));
+                    }
+                }
+            }
+            // Snapshots come first, so that many backups cannot hide one.
+            return backups.stream()
+                    .sorted(
+                            Comparator.comparing((Map.Entry<BackupDirectory, BackupManifest> entry) ->
+                                            entry.getValue().snapshot().isPresent())
+                                    .thenComparing(entry -> entry.getValue().created())
+                                    .reversed())
+                    .limit(MAX_LISTED)
+                    .map(entry -> toListedBackup(entry.getKey(), entry.getValue()))
+                    .toList();
+        });
+    }
+
+    private static ListedBackup toListedBackup(BackupDirectory backup, BackupManifest manifest) {
+        return new ListedBackup(
+                backup.path().toString(),
+                manifest.created(),
+                manifest.origin().orElseThrow().series(),
+                manifest.snapshot(),
+                manifest.files().values().stream().mapToLong(Checksum::bytes).sum(),
+                manifest.parent(),
+                BackupVerification.findMissingFiles(backup).stream().findFirst());
+    }
+
+    @Override
+    public CompletionStage<GuestChannel> verify(String directory) {
+        var backup = new BackupDirectory(Path.of(directory));
+        var job = new ProgressJob("verify " + backup.name(), runningJob -> verify(backup, runningJob));
+        return CompletableFuture.completedFuture(new ProgressChannel(job));
+    }
+
+    private void verify(BackupDirectory backup, ProgressJob job) throws IOException {
+        admission.run(backup.restoredBytes(), job::reportWaiting, () -> requireIntact(backup, job));
+        var spec = backup.withImages(backup.specification().orElseThrow(), backup.path());
+        job.send(
+                ProgressLine.succeeded(
+                        Map.of("restoredBytes", backup.restoredBytes(), "specification", spec)));
+    }
+
+    /** Reads on another thread, so that a hung mount cannot keep its place in the queue. */
+    private static void requireIntact(BackupDirectory backup, ProgressJob job) throws IOException {
+        try (var verification =
+                new BackgroundVerification(progress ->
+                        Optional.of(String.join("; ", BackupVerification.of(backup, progress).problems()))
+                                .filter(text -> !text.isEmpty()))) {
+            var damage = verification.await(count -> job.reportBytes(count.done(), count.total()));
+            if (damage.isPresent()) {
+                throw new IOException(
+                        "%s is damaged: %s. Nothing was changed."
+                                .formatted(backup.name(), damage.get()));
+            }
+        }
+    }
+
+    @Override
+    public CompletionStage<Void> remove(String directory) {
+        return runInBackground(
+                        () -> {
+                            var backup = new BackupDirectory(Path.of(directory));
+                            if (backup.manifest().isPresent()) {
+                                BackupChain.remove(backup, guard);
+                            } else if (backup.hasManifest()) {
+                                throw new IOException(
+                                        "Cannot read the manifest of "
+                                                + directory
+                                                + ". Nothing was removed.");
+                            }
+                            return directory;
+                        })
+                .thenAccept(_ -> {});
+    }
+
+    private <T> CompletionStage<T> runInBackground(Callable<T> work) {
+        if (!ioThreadPermits.tryAcquire()) {
+            return CompletableFuture.failedFuture(
+                    new IOException("The backup storage is not responding."));
+        }
+        var result = new CompletableFuture<T>();
+        Thread.ofPlatform()
+                .daemon()
+                .name("backups")
+                .start(() -> {
+                    try {
+                        result.complete(work.call());
+                    } catch (Exception e) {
+                        result.completeExceptionally(e);
+                    } finally {
+                        ioThreadPermits.release();
+                    }
+                });
+        return result;
+    }
+}

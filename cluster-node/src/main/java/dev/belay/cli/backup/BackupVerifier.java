@@ -1,0 +1,186 @@
+package dev.belay.cli.backup;
+
+import dev.belay.backup.BackupDirectory;
+import dev.belay.backup.BackupManifest;
+import dev.belay.backup.BackupVerification;
+import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.Session;
+import dev.belay.os.TimeMark;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Collectors;
+
+/** Verifies backups on this machine, with progress on stderr. */
+public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> resultCache) {
+    private static final Duration PROGRESS_INTERVAL = Duration.ofSeconds(2);
+
+    public BackupVerifier(PrintWriter err) {
+        this(err, new HashMap<>());
+    }
+
+    /** Fails unless the path is a directory that this user can read. */
+    public static BackupDirectory open(Path directory) {
+        var path = directory.toAbsolutePath().normalize();
+        if (Files.isDirectory(path) && !Files.isReadable(path)) {
+            throw new CliException(
+                    "You do not have permission to read %s.".formatted(path),
+                    "Backups are owned by root. Use sudo.");
+        }
+        if (!Files.isDirectory(path)) {
+            throw new CliException(
+                    "There is no backup in %s: it is not a directory on this machine."
+                            .formatted(path),
+                    "Mount the backup storage and specify a directory created by belay vm backup.");
+        }
+        return new BackupDirectory(path);
+    }
+
+    /** Lists the finished backups in a target directory. */
+    static List<BackupDirectory> listBackups(Path directory) {
+        try {
+            return BackupDirectory.listIn(directory).stream()
+                    .filter(backup ->
+                            (backup.isBackup() || isUnreadable(backup)) && !backup.isUnfinished())
+                    .toList();
+        } catch (IOException e) {
+            throw new CliException(
+                    "Cannot list %s.".formatted(directory), "Check that it is mounted and readable.");
+        }
+    }
+
+    private static boolean isUnreadable(BackupDirectory backup) {
+        return !Files.isReadable(backup.path()) && !backup.name().equals("lost+found");
+    }
+
+    public BackupVerification verify(BackupDirectory backup) {
+        if (isUnreadable(backup)) {
+            return new BackupVerification(
+                    BackupVerification.Integrity.UNVERIFIABLE, List.of("permission denied; use sudo"));
+        }
+        var lastReportNanos = new AtomicReference<>(TimeMark.now());
+        return BackupVerification.of(
+                backup,
+                progress -> {
+                    if (lastReportNanos.get().isOlderThan(PROGRESS_INTERVAL)) {
+                        lastReportNanos.set(TimeMark.now());
+                        err.println(
+                                "Verifying %s: %d%% (%s)"
+                                        .formatted(backup.name(), progress.percent(), progress.text()));
+                        err.flush();
+                    }
+                },
+                resultCache);
+    }
+
+    /** Names the newest backup of the same VM and cluster that passes verification. */
+    public String lastGoodBackupHint(BackupDirectory damaged) {
+        var clusterId = damaged.origin().map(BackupManifest.Origin::clusterId);
+        var vm = damaged.vmName();
+        var backupsBySeries =
+                listBackups(damaged.path().resolveSibling("")).stream()
+                        .filter(other -> !other.equals(damaged) && other.vmName().equals(vm))
+                        .filter(other ->
+                                clusterId.isEmpty()
+                                        || other.origin()
+                                                .filter(origin ->
+                                                        !origin.clusterId().equals(clusterId.get()))
+                                                .isEmpty())
+                        .collect(
+                                Collectors.groupingBy(other ->
+                                        other.origin()
+                                                .map(origin -> origin.vmId() + origin.series())
+                                                .orElse("")));
+        // Sequence numbers order a series; only the clock can compare two series.
+        Comparator<BackupDirectory> byTime =
+                Comparator.comparing(
+                        backup -> backup.manifest().map(BackupManifest::created).orElse(""));
+        var newestFirst =
+                Comparator.<BackupDirectory>comparingLong(backup ->
+                                backup.origin().map(BackupManifest.Origin::sequence).orElse(0L))
+                        .thenComparing(BackupDirectory::name)
+                        .reversed();
+        return backupsBySeries.values().stream()
+                .flatMap(backups ->
+                        backups.stream().sorted(newestFirst).toList().stream()
+                                .filter(backup ->
+                                        verify(backup).result() != BackupVerification.Integrity.DAMAGED)
+                                .findFirst()
+                                .stream())
+                .max(byTime)
+                .map(backup ->
+                        backup.manifest().isPresent()
+                                ? "The last good backup is " + backup.path()
+                                : "The newest other backup has no checksums: " + backup.path())
+                .orElse(
+                        "No other backup of this VM in that directory is intact. To salvage data, copy the .qcow2 files to another directory and create a VM from them.");
+    }
+
+    private static String describe(BackupManifest.Origin origin) {
+        return " (%s #%d, cluster %.8s)"
+                .formatted(origin.series(), origin.sequence(), origin.clusterId())
+                .replaceAll("\\p{Cc}", "?");
+    }
+
+    /** Verifies one backup, or all in a target directory, and returns the worst result. */
+    public BackupVerification.Integrity verifyAndReport(Path directory, Session session) {
+        var root = open(directory);
+        var children = listBackups(root.path());
+        // A stray copy of vm.json does not make a target one backup.
+        boolean isSingleBackup = root.manifest().isPresent() || (root.isBackup() && children.isEmpty());
+        var backups = isSingleBackup ? List.of(root) : children;
+        if (backups.isEmpty()) {
+            throw new CliException(
+                    "There is no backup in %s.".formatted(root.path()),
+                    "Check that the backup storage is mounted and readable. You may need sudo.");
+        }
+        var results = EnumSet.noneOf(BackupVerification.Integrity.class);
+        var json = ApiClient.MAPPER.createArrayNode();
+        for (var backup : backups) {
+            var verification = verify(backup);
+            results.add(verification.result());
+            json.addObject()
+                    .put("folder", backup.path().toString())
+                    .put("result", verification.result().name())
+                    .set("problems", ApiClient.MAPPER.valueToTree(verification.problems()));
+            if (!session.json()) {
+                session.println(backup.path() + ": " + summary(backup, verification));
+                session.out().flush();
+            }
+        }
+        if (session.json()) {
+            session.out().println(json);
+        }
+        if (results.contains(BackupVerification.Integrity.DAMAGED)) {
+            err.println("Remove or rename damaged backups, so that --keep does not count them.");
+            if (isSingleBackup) {
+                err.println(lastGoodBackupHint(root));
+            }
+        }
+        return Collections.max(results);
+    }
+
+    private static String summary(BackupDirectory backup, BackupVerification verification) {
+        var noChecksumsMessage =
+                "all files are present, but there are no checksums (created by Belay 0.2.0, or backup.json was removed)";
+        return switch (verification.result()) {
+            case INTACT ->
+                    "intact, all checksums match"
+                            + backup.origin().map(BackupVerifier::describe).orElse("");
+            case UNVERIFIABLE ->
+                    "not verified: " + verification.problems().stream().findFirst().orElse(noChecksumsMessage);
+            case DAMAGED -> "damaged: " + String.join("; ", verification.problems());
+        };
+    }
+}

@@ -1,0 +1,111 @@
+package dev.belay.cli.common;
+
+import dev.belay.cli.client.CliException;
+import dev.belay.tls.ClientTls;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import javax.net.ssl.SSLContext;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ScopeType;
+
+/** The options by which a node on another machine lets a command in, and is trusted itself. */
+public final class AuthOptions {
+    private static final String DEFAULT_TOKEN_FILE = "/etc/belay/token";
+
+    private final Environment environment;
+
+    @Option(
+            names = "--token-file",
+            paramLabel = "<file>",
+            scope = ScopeType.INHERIT,
+            description =
+                    "File containing the API token for a remote node. Default: $BELAY_TOKEN (the token itself), then $BELAY_TOKEN_FILE, then your login, then "
+                            + DEFAULT_TOKEN_FILE)
+    private Optional<Path> tokenFile = Optional.empty();
+
+    @Option(
+            names = "--ca-file",
+            paramLabel = "<file>",
+            scope = ScopeType.INHERIT,
+            description =
+                    "CA certificates (PEM) to trust for HTTPS. Default: $BELAY_CA_FILE, then the system trust store")
+    private Optional<Path> caFile = Optional.empty();
+
+    public AuthOptions(Environment environment) {
+        this.environment = environment;
+    }
+
+    /** The token for the API; empty: there is none, and the node may not ask for one. */
+    public Optional<String> token() {
+        return token(Optional.empty());
+    }
+
+    /**
+     * @param sessionToken the word of a login at that node: it comes before the machine's own token
+     */
+    Optional<String> token(Optional<String> sessionToken) {
+        var environmentToken = environmentVariable("BELAY_TOKEN").filter(_ -> tokenFile.isEmpty());
+        return environmentToken.isPresent()
+                ? environmentToken.map(text -> parseToken(text, "the variable BELAY_TOKEN"))
+                : tokenFile
+                        .or(() -> environmentVariable("BELAY_TOKEN_FILE").map(Path::of))
+                        .map(file -> parseToken(readFile(file), file.toString()))
+                        .or(() -> sessionToken)
+                        .or(() ->
+                                Optional.of(Path.of(DEFAULT_TOKEN_FILE))
+                                        .filter(Files::isReadable)
+                                        .map(file -> parseToken(readFile(file), DEFAULT_TOKEN_FILE)));
+    }
+
+    /** The token that the user has typed a file for: it is sent to any node that is asked. */
+    Optional<String> explicitToken() {
+        return tokenFile.map(file -> parseToken(readFile(file), file.toString()));
+    }
+
+    public SSLContext sslContext() {
+        try {
+            return ClientTls.fromCaFile(caFile.or(() -> environmentVariable("BELAY_CA_FILE").map(Path::of)));
+        } catch (IllegalStateException e) {
+            throw new CliException(
+                    String.valueOf(e.getMessage()), "Specify a readable PEM file with --ca-file.");
+        }
+    }
+
+    /** The options by which the user got in, so that a command that is suggested has them, too. */
+    String toArguments() {
+        return tokenFile.map(file -> " --token-file " + file).orElse("")
+                + caFile.map(file -> " --ca-file " + file).orElse("");
+    }
+
+    private Optional<String> environmentVariable(String name) {
+        return environment.get(name).filter(value -> !value.isEmpty());
+    }
+
+    private static String readFile(Path file) {
+        try {
+            return new String(Files.readAllBytes(file), StandardCharsets.ISO_8859_1);
+        } catch (IOException e) {
+            throw new CliException(
+                    "Cannot read the token file %s (%s)."
+                            .formatted(file, e.getClass().getSimpleName()),
+                    "Specify a readable file with --token-file.");
+        }
+    }
+
+    /**
+     * Takes the token out of a text. What the text holds is never shown, not even when it is wrong.
+     */
+    private static String parseToken(String text, String source) {
+        var token = text.strip();
+        if (!token.matches("[!-~]+")) {
+            throw new CliException(
+                    "The token in %s is %s."
+                            .formatted(source, token.isEmpty() ? "empty" : "malformed"),
+                    "Copy the token from the node's token file (belay.http.token-file).");
+        }
+        return token;
+    }
+}

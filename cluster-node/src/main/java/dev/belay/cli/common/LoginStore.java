@@ -1,0 +1,115 @@
+package dev.belay.cli.common;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.client.CliException;
+import dev.belay.tls.Fingerprint;
+import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Optional;
+
+/**
+ * The nodes at which this user has logged in, and the words that they got there. Only they can read
+ * the file.
+ */
+public final class LoginStore {
+    private static final String TOKEN_FIELD = "word";
+    private static final String CERTIFICATE_FIELD = "certificate";
+
+    private final Optional<Path> file;
+
+    public LoginStore(Environment environment) {
+        file =
+                environment
+                        .get("XDG_CONFIG_HOME")
+                        .filter(directory -> !directory.isEmpty())
+                        .map(Path::of)
+                        .or(() ->
+                                environment
+                                        .get("HOME")
+                                        .filter(home -> !home.isEmpty())
+                                        .map(home -> Path.of(home, ".config")))
+                        .map(directory -> directory.resolve("belay/logins.json"));
+    }
+
+    /** Where the last login was. */
+    Optional<URI> mostRecentNode() {
+        return read().propertyStream()
+                .reduce((_, later) -> later)
+                .map(entry -> URI.create(entry.getKey()));
+    }
+
+    /** The word for this node. */
+    public Optional<String> sessionToken(URI node) {
+        return Optional.of(read().path(key(node)).path(TOKEN_FIELD).asText())
+                .filter(sessionToken -> !sessionToken.isEmpty());
+    }
+
+    /** The certificate that the node has made itself, and that the user took for the right one. */
+    public Optional<Fingerprint> certificate(URI node) {
+        return Optional.of(read().path(key(node)).path(CERTIFICATE_FIELD).asText())
+                .filter(text -> !text.isEmpty())
+                .map(Fingerprint::parse);
+    }
+
+    private static String key(URI node) {
+        return "%s://%s".formatted(node.getScheme(), node.getRawAuthority());
+    }
+
+    private ObjectNode read() {
+        try {
+            return file.isPresent()
+                            && Files.isReadable(file.get())
+                            && ApiClient.MAPPER.readTree(file.get().toFile())
+                                    instanceof ObjectNode logins
+                    ? logins
+                    : ApiClient.MAPPER.createObjectNode();
+        } catch (IOException e) {
+            throw new CliException(
+                    "Cannot read your saved logins from %s.".formatted(file.get()),
+                    "Delete the file and log in again.");
+        }
+    }
+
+    public void save(URI node, String sessionToken, Optional<Fingerprint> certificate) {
+        var logins = read();
+        logins.remove(key(node)); // The newest is the last.
+        var login = logins.putObject(key(node)).put(TOKEN_FIELD, sessionToken);
+        certificate.ifPresent(fingerprint -> login.put(CERTIFICATE_FIELD, fingerprint.toString()));
+        write(logins);
+    }
+
+    void remove(URI node) {
+        var logins = read();
+        logins.remove(key(node));
+        write(logins);
+    }
+
+    private void write(ObjectNode logins) {
+        var path =
+                file.orElseThrow(() ->
+                        new CliException(
+                                "Cannot save the login because you have no home directory.",
+                                "Set the HOME environment variable."));
+        try {
+            Files.createDirectories(path.getParent());
+            var tempFile =
+                    Files.createTempFile(
+                            path.getParent(),
+                            "logins",
+                            ".new",
+                            PosixFilePermissions.asFileAttribute(
+                                    PosixFilePermissions.fromString("rw-------")));
+            Files.writeString(tempFile, logins.toPrettyString());
+            Files.move(tempFile, path, StandardCopyOption.ATOMIC_MOVE);
+        } catch (IOException e) {
+            throw new CliException(
+                    "Cannot save your login to %s: %s".formatted(path, e),
+                    "Make sure that you can write to the directory.");
+        }
+    }
+}

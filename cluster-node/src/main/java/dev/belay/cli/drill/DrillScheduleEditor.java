@@ -1,0 +1,63 @@
+package dev.belay.cli.drill;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.client.ApiClient.Response;
+import dev.belay.cli.common.Session;
+import dev.belay.cli.common.TextTable;
+import java.io.PrintWriter;
+import java.time.ZoneId;
+
+/** What {@code belay drill} says without a server: about the drills that Belay begins by itself. */
+final class DrillScheduleEditor {
+    private DrillScheduleEditor() {}
+
+    static void show(Session session) throws InterruptedException {
+        printResponse(session, session.client().get("/drills"));
+    }
+
+    /**
+     * @param timeOfDay the time of day where the command runs
+     */
+    static void enable(Session session, String timeOfDay, boolean allowPowerOff) throws InterruptedException {
+        var body = ApiClient.MAPPER.createObjectNode();
+        body.put("at", timeOfDay);
+        body.put("zone", ZoneId.systemDefault().getId());
+        body.put("switchOff", allowPowerOff);
+        printResponse(session, session.client().post("/drills", body));
+    }
+
+    static void disable(Session session) throws InterruptedException {
+        printResponse(session, session.client().sendWithoutBody("DELETE", "/drills"));
+    }
+
+    private static void printResponse(Session session, Response response) {
+        session.print(response, () -> print(session.out(), response.body()));
+    }
+
+    private static void print(PrintWriter out, JsonNode schedule) {
+        out.println(
+                schedule.path("at").isNull()
+                        ? "No drills are scheduled."
+                        : "Drills run once a month at %s (%s), on a different day for each server."
+                                .formatted(schedule.path("at").asText(), schedule.path("zone").asText()));
+        var rows = ApiClient.MAPPER.createArrayNode();
+        for (var drill : schedule.path("last")) {
+            rows.addObject()
+                    .put("server", drill.path("server").asText())
+                    .put("last drill", drill.path("at").asText())
+                    .put("result", describeResult(drill));
+        }
+        if (!rows.isEmpty()) {
+            TextTable.print(out, rows, "server", "last drill", "result");
+        }
+    }
+
+    private static String describeResult(JsonNode drill) {
+        return switch (drill.path("course").asText()) {
+            case "UNKNOWN" -> "in progress, or result unknown";
+            case "REFUSED" -> "refused. " + drill.path("result").asText();
+            default -> drill.path("result").asText();
+        };
+    }
+}

@@ -1,0 +1,104 @@
+package dev.belay.cli.update;
+
+import com.typesafe.config.ConfigException;
+import com.typesafe.config.ConfigFactory;
+import dev.belay.cli.client.CliException;
+import dev.belay.installed.RequiredClusterVersion;
+import dev.belay.installed.UnsupportedSettings;
+import dev.belay.os.RunningTool;
+import dev.belay.os.Tool;
+import java.io.File;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** The node that systemd runs. */
+final class SystemdNodeService implements NodeService {
+    private static final String UNIT = "belay-node";
+
+    /** The unit names it. */
+    private static final File CONFIG_FILE = new File("/etc/belay/belay.conf");
+
+    @Override
+    public boolean runsFrom(Path versionDir) throws IOException, InterruptedException {
+        return runsFrom(
+                Path.of("/proc", systemctl("show", "--property=MainPID", "--value", UNIT)), versionDir);
+    }
+
+    /**
+     * A checkout's build replaces the jars in the same folder, so their names alone tell nothing.
+     *
+     * @param process its folder below /proc
+     */
+    static boolean runsFrom(Path process, Path versionDir) throws IOException {
+        var jarDir = versionDir.toRealPath() + "/lib/";
+        var cmdline = process.resolve("cmdline");
+        if (!Files.isRegularFile(cmdline)
+                || !new String(Files.readAllBytes(cmdline), StandardCharsets.ISO_8859_1)
+                        .contains("\0" + jarDir)) {
+            return false;
+        }
+        try (var descriptors = Files.list(process.resolve("fd"))) {
+            return descriptors.map(SystemdNodeService::linkTarget)
+                    .noneMatch(file -> file.startsWith(jarDir) && file.endsWith(" (deleted)"));
+        } catch (AccessDeniedException _) {
+            throw new CliException("Only root can inspect the local node.", "Run as root.");
+        }
+    }
+
+    private static String linkTarget(Path descriptor) {
+        try {
+            return Files.readSymbolicLink(descriptor).toString();
+        } catch (IOException _) {
+            return ""; // The process has just closed it.
+        }
+    }
+
+    @Override
+    public RequiredClusterVersion requiredVersion() throws IOException {
+        try {
+            var defaults = ConfigFactory.parseResources("belay-defaults.conf");
+            var config = ConfigFactory.parseFile(CONFIG_FILE).withFallback(defaults).resolve();
+            return RequiredClusterVersion.read(Path.of(config.getString("belay.node.data-dir")));
+        } catch (ConfigException _) {
+            // No version starts with this configuration: which one is chosen does not matter yet.
+            return RequiredClusterVersion.NONE;
+        }
+    }
+
+    @Override
+    public List<String> settingsUnsupportedBy(Path versionDir) throws IOException {
+        return UnsupportedSettings.find(CONFIG_FILE.toPath(), versionDir.resolve("lib"));
+    }
+
+    @Override
+    public void restart() throws IOException, InterruptedException {
+        systemctl("restart", UNIT);
+    }
+
+    private static String systemctl(String... args) throws IOException, InterruptedException {
+        var command = Stream.concat(Stream.of("systemctl"), Stream.of(args)).toList();
+        var result = start(command).finish();
+        var output = result.output();
+        if (!result.isSuccess()) {
+            throw new CliException(
+                    "'%s' failed: %s".formatted(String.join(" ", command), output.strip()),
+                    "Run as root.");
+        }
+        return output.strip();
+    }
+
+    private static RunningTool start(List<String> command) {
+        try {
+            return Tool.of(command).start();
+        } catch (IOException e) {
+            throw new CliException(
+                    "Cannot restart the local node: systemctl was not found.",
+                    "Stop the node process manually. Its supervisor will restart it with the new version.");
+        }
+    }
+}

@@ -1,0 +1,34 @@
+package dev.belay.cli.vm;
+
+import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.client.ApiClient.TextResponse;
+import dev.belay.cli.common.Session;
+
+/** {@code belay vm logs}. */
+final class ConsoleLogPrinter {
+    private ConsoleLogPrinter() {}
+
+    static void print(Session session, String vm, TextResponse console) throws InterruptedException {
+        if (session.json()) {
+            var json = ApiClient.MAPPER.createObjectNode().put("name", vm);
+            json.put("server", console.server().orElse(null));
+            session.out().println(json.put("text", console.text()));
+        } else if (console.text().isEmpty()) {
+            session.err().println(explainEmptyLog(session, vm));
+        } else {
+            session.out().print(console.text());
+        }
+        session.err().flush();
+        session.out().flush();
+    }
+
+    private static String explainEmptyLog(Session session, String vm) throws InterruptedException {
+        var details = session.client().find("/vms/" + vm).map(ApiClient.Response::body);
+        var kernelCommandLine = details.map(body -> body.path("commandLine").asText()).orElse("");
+        return kernelCommandLine.contains("console=ttyS0")
+                ? "VM '%1$s' has no serial console output yet. To check whether it is running: belay vm show %1$s"
+                        .formatted(vm)
+                : "No server has serial console output for VM '%s'. Enable the serial console in the guest. On Linux, add console=ttyS0 to the kernel command line."
+                        .formatted(vm);
+    }
+}

@@ -1,0 +1,63 @@
+package dev.belay.config;
+
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigObject;
+import java.util.Map;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/** Reads what is configured for each bridge of a server. */
+public final class BridgeSettings {
+    private static final String UPLINKS = "belay.uplinks";
+    private static final String GATEWAYS = "belay.gateways";
+
+    /** As the kernel names them. */
+    private static final Pattern NIC_NAME = Pattern.compile("(?!\\.{1,2}$)[^/\\s:]{1,15}");
+
+    private BridgeSettings() {}
+
+    /** The network card that leads to the clients, by bridge; others are found. */
+    public static Map<String, String> uplinks(Config config) {
+        return stringMap(config, UPLINKS);
+    }
+
+    /** The gateways that are named, by bridge; those of other bridges are found. */
+    public static Map<String, String> gateways(Config config) {
+        return stringMap(config, GATEWAYS);
+    }
+
+    private static Map<String, String> stringMap(Config config, String key) {
+        return config.getObject(key).entrySet().stream()
+                .collect(
+                        Collectors.toUnmodifiableMap(
+                                Map.Entry::getKey,
+                                entry -> String.valueOf(entry.getValue().unwrapped())));
+    }
+
+    static void check(Config config, ConfigErrors errors) {
+        check(config, UPLINKS, "a NIC name", NIC_NAME.asMatchPredicate(), errors);
+        check(config, GATEWAYS, "an IPv4 address", HostAddress::isIpv4, errors);
+    }
+
+    private static void check(
+            Config config,
+            String key,
+            String expected,
+            Predicate<String> isValid,
+            ConfigErrors errors) {
+        if (!(config.getValue(key) instanceof ConfigObject bridges)) {
+            errors.add(config, key, "must have the form { <bridge> = %s }".formatted(expected));
+            return;
+        }
+        bridges.forEach((bridge, value) -> {
+            if (!(value.unwrapped() instanceof String text && isValid.test(text))) {
+                errors.add(
+                        value.origin(),
+                        "%s.%s: must be %s, not %s"
+                                .formatted(
+                                        key, bridge, expected, ConfigErrors.quote(value.render())));
+            }
+        });
+    }
+}

@@ -1,0 +1,30 @@
+package dev.belay.config;
+
+import java.util.Locale;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/**
+ * Memory in MiB, as a number alone. Files of VMs take {@code 16G}, so people write it here, too.
+ */
+final class MebibytesSetting implements SettingType {
+    private static final Pattern WITH_UNIT =
+            Pattern.compile("([0-9]{1,6})\\s*([MGT])(i?B)?", Pattern.CASE_INSENSITIVE);
+    private static final SettingType NUMBER = new IntegerSetting(Integer.MIN_VALUE, Integer.MAX_VALUE);
+
+    @Override
+    public Optional<String> validate(String text) {
+        var matcher = WITH_UNIT.matcher(text.strip());
+        return matcher.matches()
+                ? Optional.of(
+                        "the value is in MiB and takes no unit; use %d instead of %s"
+                                .formatted(
+                                        Long.parseLong(matcher.group(1)) << shiftToMiB(matcher.group(2)),
+                                        text.strip()))
+                : NUMBER.validate(text);
+    }
+
+    private static int shiftToMiB(String unit) {
+        return "MGT".indexOf(unit.toUpperCase(Locale.ROOT)) * 10;
+    }
+}

@@ -1,0 +1,117 @@
+package dev.belay.doctor;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+
+/**
+ * Runs all checks at once, in bounded time.
+ *
+ * @param progressInterval how often it is told which checks still run
+ * @param maxIntervals after how many of these times the examination is over, unless a check with its own
+ *     limit is still running
+ */
+record CheckRunner(Duration progressInterval, int maxIntervals) {
+    private static final Duration SHUTDOWN_TIMEOUT = Duration.ofMillis(500);
+
+    /**
+     * Returns what was found, worst first.
+     *
+     * @param progressListener gets the names of the checks that still run
+     */
+    List<Finding> run(List<Check> checks, Consumer<List<String>> progressListener)
+            throws InterruptedException {
+        // Some wait for the kernel, which would hold up a virtual thread's carrier.
+        var executor =
+                Executors.newCachedThreadPool(
+                        Thread.ofPlatform().daemon().name("check-", 0).factory());
+        try {
+            var results = new LinkedHashMap<Check, CompletableFuture<List<Finding>>>();
+            for (var check : checks) {
+                results.put(check, CompletableFuture.supplyAsync(() -> runSafely(check), executor));
+            }
+            await(results, progressListener);
+            var timedOut = pendingChecks(results);
+            var findings = new ArrayList<Finding>();
+            results.forEach((check, result) -> {
+                // A check that has ended since then is late all the same.
+                if (!timedOut.contains(check)) {
+                    findings.addAll(result.join());
+                }
+            });
+            if (timedOut.size() * 2 > checks.size()) {
+                findings.add(machineBusyFinding(timedOut));
+            } else {
+                timedOut.forEach(check -> findings.add(check.timeoutFinding()));
+            }
+            findings.sort(Comparator.comparing(Finding::verdict));
+            return List.copyOf(findings);
+        } finally {
+            executor.shutdownNow();
+            // The checks need a moment to end the programs that they have started.
+            executor.awaitTermination(SHUTDOWN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+        }
+    }
+
+    private void await(
+            LinkedHashMap<Check, CompletableFuture<List<Finding>>> results,
+            Consumer<List<String>> progressListener)
+            throws InterruptedException {
+        var allDone = CompletableFuture.allOf(results.values().toArray(CompletableFuture[]::new));
+        for (int elapsedIntervals = 0;
+                elapsedIntervals < maxIntervals || pendingChecks(results).stream().anyMatch(Check::hasOwnTimeout);
+                elapsedIntervals++) {
+            try {
+                allDone.get(progressInterval.toMillis(), TimeUnit.MILLISECONDS);
+                return;
+            } catch (TimeoutException _) {
+                progressListener.accept(subjects(pendingChecks(results)));
+            } catch (ExecutionException e) {
+                throw new IllegalStateException("A check failed unexpectedly", e);
+            }
+        }
+    }
+
+    private static List<Check> pendingChecks(
+            LinkedHashMap<Check, CompletableFuture<List<Finding>>> results) {
+        return results.entrySet().stream()
+                .filter(result -> !result.getValue().isDone())
+                .map(Map.Entry::getKey)
+                .toList();
+    }
+
+    private static List<String> subjects(List<Check> checks) {
+        return checks.stream().map(Check::subject).toList();
+    }
+
+    /** When most checks take too long, the machine is to blame, and not what they look at. */
+    private static Finding machineBusyFinding(List<Check> timedOut) {
+        return Finding.unknown(
+                "machine",
+                "The machine is so busy that these checks timed out: %s."
+                        .formatted(String.join(", ", subjects(timedOut))),
+                "Try again when the load is lower. Use top to find the cause.");
+    }
+
+    /** Runs one check. If it fails, that is what it finds, and the others go on. */
+    private static List<Finding> runSafely(Check check) {
+        try {
+            return check.run();
+        } catch (RuntimeException e) {
+            return List.of(
+                    Finding.unknown(
+                            check.subject(),
+                            "The check failed: " + e + ".",
+                            "If this happens as root, please report it as a bug."));
+        }
+    }
+}

@@ -1,0 +1,145 @@
+package dev.belay.doctor;
+
+import dev.belay.cluster.NodeDirectory.Role;
+import dev.belay.config.InvalidConfigException;
+import dev.belay.config.HostAddress;
+import dev.belay.config.Manual;
+import dev.belay.config.NodeSettings;
+import dev.belay.qemu.host.QemuSettings;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * The node that this machine is to be.
+ *
+ * @param isConfigured whether there is a configuration that a node can use; else these are the
+ *     defaults
+ * @param configFindings what is said about that configuration
+ */
+record DoctorContext(
+        NodeSettings settings,
+        QemuSettings qemu,
+        int memoryMiB,
+        Ports ports,
+        URI apiUri,
+        boolean isConfigured,
+        List<Finding> configFindings) {
+    private static final String SUBJECT = "configuration";
+
+    /**
+     * The node's ports, all on its cluster address but the last.
+     *
+     * @param replicaLiveness is open only while VMs run
+     * @param uplinkFailover is for UDP
+     */
+    record Ports(int cluster, int journal, int liveness, int replicaLiveness, int uplinkFailover, int http) {
+        private static Ports of(NodeSettings settings) {
+            return new Ports(
+                    settings.intValue("cluster.port"),
+                    settings.intValue("journal.port"),
+                    settings.intValue("cluster.lifeline-port"),
+                    settings.intValue("cluster.replica-lifeline-port"),
+                    settings.intValue("detour.port"),
+                    settings.intValue("http.port"));
+        }
+    }
+
+    /**
+     * @param isExplicit whether the user named this file
+     */
+    static DoctorContext read(Path file, boolean isExplicit) {
+        if (Files.notExists(file)) {
+            var description =
+                    "%s does not exist, so only the general server requirements are checked."
+                            .formatted(file);
+            var remedy =
+                    "Create it as described in " + Manual.pagePath("install.md") + ", then try again.";
+            return withDefaults(
+                    isExplicit
+                            ? Finding.bad(SUBJECT, description, "Specify an existing file.")
+                            : Finding.unknown(SUBJECT, description, remedy));
+        }
+        if (!Files.isReadable(file)) {
+            return withDefaults(
+                    Finding.unknown(
+                            SUBJECT,
+                            "You cannot read %s, so only the general server requirements are checked."
+                                    .formatted(file),
+                            "Run as root."));
+        }
+        try {
+            var settings = NodeSettings.load(file);
+            return of(settings, true, validConfigFindings(file, settings));
+        } catch (InvalidConfigException e) {
+            return withDefaults(invalidConfigFindings(file, e.errors()));
+        }
+    }
+
+    private static Finding[] invalidConfigFindings(Path file, List<String> errors) {
+        var configFindings = new ArrayList<Finding>();
+        for (var error : errors) {
+            configFindings.add(
+                    Finding.bad(
+                            SUBJECT,
+                            "Error in %s, %s%s"
+                                    .formatted(file, error, error.endsWith("?") ? "" : "."),
+                            configFindings.isEmpty()
+                                    ? "Fix the file (see "
+                                            + Manual.pagePath("configuration.md")
+                                            + "). Until then, the node cannot start and only the general server requirements are checked."
+                                    : ""));
+        }
+        return configFindings.toArray(Finding[]::new);
+    }
+
+    private static List<Finding> validConfigFindings(Path file, NodeSettings settings) {
+        var configFindings = new ArrayList<Finding>();
+        configFindings.add(Finding.good(SUBJECT, "%s is valid.".formatted(file)));
+        settings.fenceAgents()
+                .unknownServers()
+                .forEach(name ->
+                        configFindings.add(
+                                Finding.poor(
+                                        SUBJECT,
+                                        "belay.fencing.agents has an entry for unknown node %s."
+                                                .formatted(name),
+                                        "Correct the name or remove the entry.")));
+        return configFindings;
+    }
+
+    private static DoctorContext withDefaults(Finding... configFindings) {
+        return of(NodeSettings.unconfigured(), false, List.of(configFindings));
+    }
+
+    private static DoctorContext of(NodeSettings settings, boolean isConfigured, List<Finding> configFindings) {
+        var ports = Ports.of(settings);
+        return new DoctorContext(
+                settings,
+                settings.qemu(),
+                settings.memoryMiB(),
+                ports,
+                localApiUri(settings.endpoint().scheme(), settings.endpoint().address(), ports.http()),
+                isConfigured,
+                List.copyOf(configFindings));
+    }
+
+    /**
+     * Where to ask the node from this machine. If it listens everywhere, that includes the
+     * loopback.
+     */
+    private static URI localApiUri(String scheme, String address, int port) {
+        var host =
+                switch (address) {
+                    case "0.0.0.0", "::" -> "127.0.0.1";
+                    default -> HostAddress.withBrackets(address);
+                };
+        return URI.create("%s://%s:%d/api/v1/".formatted(scheme, host, port));
+    }
+
+    boolean isServer() {
+        return settings.self().role() == Role.SERVER;
+    }
+}

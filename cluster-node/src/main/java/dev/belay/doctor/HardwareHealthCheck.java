@@ -1,0 +1,81 @@
+package dev.belay.doctor;
+
+import dev.belay.config.Manual;
+import dev.belay.decision.Component;
+import dev.belay.decision.Component.Health;
+import dev.belay.decision.Component.Kind;
+import dev.belay.health.DriveSensor;
+import dev.belay.health.MemorySensor;
+import dev.belay.health.PressureSensor;
+import dev.belay.health.TemperatureSensor;
+import dev.belay.os.Tool;
+import dev.belay.server.Sensor;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Collectors;
+
+/** What the machine's parts say of themselves, by the sensors that a node has. */
+final class HardwareHealthCheck implements Check {
+    private static final String SUBJECT = "health";
+    private static final Path FILE_SYSTEM_ROOT = Path.of("/");
+    private static final Duration SMART_TIMEOUT = Duration.ofSeconds(5);
+
+    private final List<Sensor> sensors =
+            List.of(
+                    new DriveSensor(command -> Tool.run(SMART_TIMEOUT, command).output()),
+                    new MemorySensor(FILE_SYSTEM_ROOT),
+                    new TemperatureSensor(FILE_SYSTEM_ROOT),
+                    new PressureSensor(FILE_SYSTEM_ROOT));
+
+    @Override
+    public String subject() {
+        return SUBJECT;
+    }
+
+    @Override
+    public List<Finding> run() {
+        return evaluate(sensors.stream().flatMap(sensor -> sensor.poll().stream()).toList());
+    }
+
+    static List<Finding> evaluate(List<Component> components) {
+        var findings = new ArrayList<Finding>();
+        components.stream().filter(Component::isSick).map(HardwareHealthCheck::unhealthyFinding).forEach(findings::add);
+        var healthyKinds =
+                components.stream()
+                        .filter(component -> component.health() == Health.HEALTHY)
+                        .map(component -> label(component.kind()))
+                        .distinct()
+                        .collect(Collectors.joining(", "));
+        if (!healthyKinds.isEmpty()) {
+            findings.add(
+                    Finding.good(SUBJECT, "These sensors report no problems: %s.".formatted(healthyKinds)));
+        }
+        if (components.stream()
+                .filter(component -> component.kind() == Kind.DRIVE)
+                .allMatch(component -> component.health() == Health.UNKNOWN)) {
+            findings.add(
+                    Finding.unknown(
+                            SUBJECT,
+                            "No drive reports its SMART status.",
+                            "If this machine has physical drives, install smartctl (package smartmontools)."));
+        }
+        return findings;
+    }
+
+    private static Finding unhealthyFinding(Component component) {
+        return new Finding(
+                (label(component.kind()) + " " + component.name()).strip(),
+                component.health() == Health.FAILED ? Finding.Verdict.BAD : Finding.Verdict.POOR,
+                "Unhealthy: %s.".formatted(component.reason()),
+                "Repair or replace the component. See "
+                        + Manual.pagePath("failures.md")
+                        + " for what happens to VMs on a degraded server.");
+    }
+
+    private static String label(Kind kind) {
+        return kind.name().toLowerCase(Locale.ROOT);
+    }
+}

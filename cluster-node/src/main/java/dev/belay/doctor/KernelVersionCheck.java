@@ -1,0 +1,55 @@
+package dev.belay.doctor;
+
+import java.util.List;
+import java.util.regex.Pattern;
+
+/** Whether Linux is new enough. */
+final class KernelVersionCheck implements Check {
+    private static final String SUBJECT = "kernel";
+    private static final Pattern VERSION = Pattern.compile("^(\\d{1,4})\\.(\\d{1,4})");
+
+    /**
+     * QEMU's usual processors need this version with KVM; the gate in front of guests needs only
+     * 4.2.
+     */
+    private static final int MIN_VERSION = 4_05;
+
+    /** From this version on a second copy's memory can be put into huge pages beforehand. */
+    private static final int RECOMMENDED_VERSION = 6_01;
+
+    @Override
+    public String subject() {
+        return SUBJECT;
+    }
+
+    @Override
+    public List<Finding> run() {
+        return List.of(evaluate(System.getProperty("os.version")));
+    }
+
+    static Finding evaluate(String release) {
+        var matcher = VERSION.matcher(release);
+        if (!matcher.find()) {
+            return Finding.unknown(
+                    SUBJECT,
+                    "Unrecognized kernel version '%s'.".formatted(release),
+                    "Use Linux 6.1 or newer.");
+        }
+        int version =
+                Integer.parseInt(matcher.group(1)) * 100
+                        + Math.min(99, Integer.parseInt(matcher.group(2)));
+        if (version < MIN_VERSION) {
+            return Finding.bad(
+                    SUBJECT,
+                    "Linux %s is too old. VMs require at least 4.5.".formatted(release),
+                    "Upgrade to Linux 6.1 or newer.");
+        }
+        return version < RECOMMENDED_VERSION
+                ? Finding.poor(
+                        SUBJECT,
+                        "On Linux %s, clients wait longer when the secondary of a lockstep VM takes over."
+                                .formatted(release),
+                        "Upgrade to Linux 6.1 or newer when possible.")
+                : Finding.good(SUBJECT, "Linux %s is supported.".formatted(release));
+    }
+}

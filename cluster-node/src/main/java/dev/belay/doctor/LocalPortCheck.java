@@ -1,0 +1,244 @@
+package dev.belay.doctor;
+
+import dev.belay.os.Tool;
+import dev.belay.qemu.replica.ReplicaCleaner;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/**
+ * Whether this machine has the node's address, and its ports are free or held by the node itself.
+ */
+record LocalPortCheck(DoctorContext context) implements Check {
+    private static final String SUBJECT = "ports";
+    private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);
+    private static final Set<String> WILDCARD_ADDRESSES = Set.of("*", "0.0.0.0", "::");
+
+    /** Columns: protocol, state, two queues, own address, the other one's, who has it. */
+    private static final Pattern SS_LINE =
+            Pattern.compile("(tcp|udp)\\s+\\S+\\s+\\d+\\s+\\d+\\s+(\\S+):(\\d+)\\s+\\S+(.*)");
+
+    private static final Pattern VM_RUNTIME_PATH = Pattern.compile("/vm/[a-z0-9-]+/e\\d+/");
+    private static final Pattern SS_PROCESS = Pattern.compile("\\(\"(.*?)\",pid=(\\d+),fd=\\d+\\)");
+
+    /**
+     * A port that the node needs.
+     *
+     * @param settingKey the setting that names it
+     */
+    record RequiredPort(String protocol, String address, int port, String settingKey) {}
+
+    record Owner(String name, long pid, boolean isBelay) {}
+
+    /**
+     * A port that is open.
+     *
+     * @param owners the processes that have it; none: they cannot be seen, or it is the kernel
+     */
+    record OpenPort(String protocol, String address, int port, List<Owner> owners) {
+        private boolean conflictsWith(RequiredPort required) {
+            return port == required.port()
+                    && protocol.equals(required.protocol())
+                    && (WILDCARD_ADDRESSES.contains(address)
+                            || WILDCARD_ADDRESSES.contains(required.address())
+                            || address.equals(required.address()));
+        }
+    }
+
+    @Override
+    public String subject() {
+        return SUBJECT;
+    }
+
+    @Override
+    public List<Finding> run() {
+        var findings = new ArrayList<Finding>();
+        if (context.isConfigured() && !isLocalAddress(context.settings().self().address())) {
+            findings.add(unassignedAddressFinding(context.settings().self().address()));
+        }
+        var result = Tool.run(COMMAND_TIMEOUT, List.of("ss", "-Hltunp"));
+        if (!result.isSuccess()) {
+            findings.add(
+                    Finding.unknown(
+                            SUBJECT,
+                            "Cannot list the ports in use: %s.".formatted(result.errorMessage()),
+                            "Install the iproute2 package if it is missing, or try again."));
+        } else {
+            findings.addAll(
+                    evaluate(
+                            requiredPorts(context),
+                            result.output().lines().flatMap(line -> parseLine(line).stream()).toList(),
+                            ProcessPrivileges.current().isRoot()));
+        }
+        return findings;
+    }
+
+    private static boolean isLocalAddress(String address) {
+        try {
+            return NetworkInterface.getByInetAddress(InetAddress.getByName(address)) != null;
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    /** The IP address that a name stands for, or the name itself if it has none. */
+    private static String resolve(String address) {
+        try {
+            return WILDCARD_ADDRESSES.contains(address)
+                    ? address
+                    : InetAddress.getByName(address).getHostAddress();
+        } catch (IOException _) {
+            return address;
+        }
+    }
+
+    private static Finding unassignedAddressFinding(String address) {
+        var ip = resolve(address);
+        return Finding.bad(
+                "address",
+                "This node's address, %s%s, is not assigned to any local NIC."
+                        .formatted(
+                                address,
+                                ip.equals(address)
+                                        ? ""
+                                        : " (resolves to %s)".formatted(ip)),
+                "Assign it to the NIC on the cluster network, or fix belay.node.name or belay.cluster.nodes.");
+    }
+
+    static List<RequiredPort> requiredPorts(DoctorContext context) {
+        // Without a configuration nobody knows yet which of this machine's addresses the node will
+        // have.
+        var address = context.isConfigured() ? resolve(context.settings().self().address()) : "0.0.0.0";
+        var ports = context.ports();
+        var required = new ArrayList<RequiredPort>();
+        required.add(
+                new RequiredPort(
+                        "tcp",
+                        resolve(context.settings().stringValue("http.address")),
+                        ports.http(),
+                        "belay.http.port"));
+        required.add(new RequiredPort("tcp", address, ports.cluster(), "belay.cluster.port"));
+        if (context.settings().self().voter()) {
+            required.add(new RequiredPort("tcp", address, ports.journal(), "belay.journal.port"));
+        }
+        required.add(new RequiredPort("tcp", address, ports.liveness(), "belay.cluster.lifeline-port"));
+        if (context.isServer()) {
+            required.add(
+                    new RequiredPort(
+                            "tcp",
+                            address,
+                            ports.replicaLiveness(),
+                            "belay.cluster.replica-lifeline-port"));
+            required.add(new RequiredPort("udp", address, ports.uplinkFailover(), "belay.detour.port"));
+        }
+        return required;
+    }
+
+    private static List<OpenPort> parseLine(String line) {
+        return parseLine(line, pid -> ReplicaCleaner.readArguments(Path.of("/proc/" + pid)));
+    }
+
+    /**
+     * Whether these are a node's arguments, or those of a program of a VM, which has its files in a
+     * folder of the VM's epoch.
+     */
+    private static boolean isBelayProcess(List<String> arguments) {
+        return arguments.contains("dev.belay.Main")
+                || arguments.stream().anyMatch(argument -> VM_RUNTIME_PATH.matcher(argument).find());
+    }
+
+    /** Tells with which arguments a process was started. */
+    interface ProcessTable {
+        List<String> arguments(long pid);
+    }
+
+    /**
+     * @param line of {@code ss -Hltunp}
+     */
+    static List<OpenPort> parseLine(String line, ProcessTable processes) {
+        var columns = SS_LINE.matcher(line);
+        if (!columns.matches()) {
+            return List.of();
+        }
+        var address =
+                columns.group(2)
+                        .replaceAll("[\\[\\]]|%.*", "")
+                        // Sockets that take both show IPv4 addresses like this.
+                        .replaceFirst("^::ffff:", "");
+        var owners =
+                SS_PROCESS.matcher(columns.group(4))
+                        .results()
+                        .map(match -> {
+                            long pid = Long.parseLong(match.group(2));
+                            return new Owner(
+                                    match.group(1), pid, isBelayProcess(processes.arguments(pid)));
+                        })
+                        .toList();
+        return List.of(
+                new OpenPort(
+                        columns.group(1),
+                        // An IPv6 address has several forms.
+                        address.contains(":") ? resolve(address) : address,
+                        Integer.parseInt(columns.group(3)),
+                        owners));
+    }
+
+    static List<Finding> evaluate(List<RequiredPort> required, List<OpenPort> openPorts, boolean isRoot) {
+        var findings = new ArrayList<Finding>();
+        boolean isAnyPortUsedByBelay = false;
+        for (var port : required) {
+            for (var conflict : openPorts.stream().filter(openPort -> openPort.conflictsWith(port)).toList()) {
+                if (conflict.owners().stream().anyMatch(Owner::isBelay)) {
+                    isAnyPortUsedByBelay = true;
+                } else if (!conflict.owners().isEmpty() || !port.protocol().equals("udp")) {
+                    // A tunnel of Belay's own belongs to the kernel, so no process holds it.
+                    findings.add(portInUseFinding(port, conflict.owners(), isRoot));
+                }
+            }
+        }
+        if (!findings.isEmpty()) {
+            // One program may listen there for IPv4 and for IPv6.
+            return findings.stream().distinct().toList();
+        }
+        var portList =
+                required.stream()
+                        .map(port -> Integer.toString(port.port()))
+                        .collect(Collectors.joining(", "));
+        return List.of(
+                Finding.good(
+                        SUBJECT,
+                        (isAnyPortUsedByBelay
+                                        ? "The required ports are free or in use by Belay: %s."
+                                        : "The required ports are free: %s.")
+                                .formatted(portList)));
+    }
+
+    private static Finding portInUseFinding(RequiredPort port, List<Owner> owners, boolean isRoot) {
+        var subject = "port " + port.port();
+        if (owners.isEmpty() && !isRoot) {
+            return Finding.unknown(
+                    subject,
+                    "In use by a process that you do not have permission to see.",
+                    "Run as root.");
+        }
+        return Finding.bad(
+                subject,
+                owners.isEmpty()
+                        ? "In use by an unknown process, possibly in a container."
+                        : "In use by %s (process %d)."
+                                .formatted(owners.getFirst().name(), owners.getFirst().pid()),
+                "Stop that process, or set %s to another port%s."
+                        .formatted(
+                                port.settingKey(),
+                                port.settingKey().startsWith("belay.http")
+                                        ? ""
+                                        : " (the same on all nodes)"));
+    }
+}

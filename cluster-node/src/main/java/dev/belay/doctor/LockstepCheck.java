@@ -1,0 +1,65 @@
+package dev.belay.doctor;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.qemu.QemuInstallation;
+import dev.belay.replica.HypervisorException;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Supplier;
+
+/**
+ * Whether VMs were seen to run in lockstep here. Nothing is tried out for it.
+ *
+ * @param localNodeStatus how the cluster sees the node that runs here
+ */
+record LockstepCheck(QemuInstallation installation, Supplier<Optional<JsonNode>> localNodeStatus) implements Check {
+    private static final String SUBJECT = "lockstep";
+
+    @Override
+    public String subject() {
+        return SUBJECT;
+    }
+
+    @Override
+    public List<Finding> run() {
+        return List.of(localNodeStatus.get().map(LockstepCheck::evaluateNodeStatus).orElseGet(() -> evaluate(hasPassedSelfTest())));
+    }
+
+    private boolean hasPassedSelfTest() {
+        try {
+            return installation.isLockstepVerified();
+        } catch (HypervisorException _) {
+            // There is no QEMU, which another check tells.
+            return false;
+        }
+    }
+
+    static Finding evaluate(boolean hasPassedSelfTest) {
+        return hasPassedSelfTest
+                ? Finding.good(SUBJECT, "This server can run VMs in lockstep.")
+                : Finding.unknown(
+                        SUBJECT,
+                        "The lockstep self-test has not run yet with this QEMU and these settings.",
+                        "Start the node and try again. The self-test runs within a minute.");
+    }
+
+    /**
+     * @param node as the API shows it
+     */
+    static Finding evaluateNodeStatus(JsonNode node) {
+        var selfTestResult = node.path("lockstep");
+        if (!selfTestResult.isBoolean()) {
+            return Finding.unknown(
+                    SUBJECT,
+                    "The node has not reported its lockstep self-test result yet.",
+                    "Try again shortly.");
+        }
+        return selfTestResult.asBoolean()
+                ? Finding.good(SUBJECT, "This server can run VMs in lockstep.")
+                : Finding.poor(
+                        SUBJECT,
+                        "This server cannot run VMs in lockstep. The node reports: "
+                                + node.path("explanation").asText(),
+                        "Fix the reported problem. The self-test is retried every five minutes.");
+    }
+}

@@ -1,0 +1,72 @@
+package dev.belay.doctor;
+
+import dev.belay.qemu.QemuInstallation;
+import dev.belay.qemu.QemuInstallation.MissingPrerequisite;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Supplier;
+
+/**
+ * The programs that a server's node runs.
+ *
+ * @param isQemuPathSet whether somebody, mostly the launcher, has said where QEMU is
+ * @param runningQemuVersion the QEMU version of the node that runs here
+ */
+record RequiredProgramsCheck(QemuInstallation installation, boolean isQemuPathSet, Supplier<Optional<String>> runningQemuVersion)
+        implements Check {
+    private static final String SUBJECT = "programs";
+
+    /** The parts that the launcher fetches or builds before it starts a node. */
+    private static final Set<String> FETCHED_BY_LAUNCHER = Set.of("QEMU", "leash");
+
+    /** The parts that cannot be tried out without root's rights. */
+    private static final Set<String> ROOT_ONLY_COMPONENTS = Set.of("nft", "folder");
+
+    @Override
+    public String subject() {
+        return SUBJECT;
+    }
+
+    @Override
+    public List<Finding> run() {
+        boolean isRoot = ProcessPrivileges.current().isRoot();
+        return evaluate(
+                installation.missingPrerequisites().stream()
+                        .filter(prerequisite -> isRoot || !ROOT_ONLY_COMPONENTS.contains(prerequisite.component()))
+                        .toList(),
+                isQemuPathSet,
+                isQemuPathSet ? Optional.empty() : runningQemuVersion.get());
+    }
+
+    /** If a part lacks several things, only the first is told. */
+    static List<Finding> evaluate(List<MissingPrerequisite> missing, boolean isQemuPathSet, Optional<String> runningQemuVersion) {
+        var findings = new ArrayList<Finding>();
+        for (var prerequisite : missing) {
+            boolean isFetchedByLauncher = !isQemuPathSet && FETCHED_BY_LAUNCHER.contains(prerequisite.component());
+            if ((isFetchedByLauncher && runningQemuVersion.isPresent())
+                    || findings.stream().anyMatch(finding -> finding.subject().equals(prerequisite.component()))) {
+                continue;
+            }
+            findings.add(
+                    Finding.bad(
+                            prerequisite.component(),
+                            prerequisite.problem(),
+                            isFetchedByLauncher
+                                    ? "To have Belay fetch it, run: belay node --help. If that fails: "
+                                            + prerequisite.remedy()
+                                    : prerequisite.remedy()));
+        }
+        return findings.isEmpty()
+                ? List.of(
+                        Finding.good(
+                                SUBJECT,
+                                runningQemuVersion.map(
+                                                "All required programs are installed. The local node uses QEMU %s."
+                                                        ::formatted)
+                                        .orElse(
+                                                "All required programs are installed, and the QEMU version is supported.")))
+                : findings;
+    }
+}

@@ -1,0 +1,152 @@
+package dev.belay.doctor;
+
+import dev.belay.qemu.host.KvmCheck;
+import dev.belay.qemu.host.QemuSettings;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * Whether the processor runs VMs itself (KVM), or QEMU has to emulate theirs.
+ *
+ * @param settingThatRequiresKvm the setting without which VMs would be emulated
+ */
+record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequiresKvm) implements Check {
+    private static final String SUBJECT = "virtualisation";
+    private static final Path KVM_DEVICE = Path.of("/dev/kvm");
+    private static final Path CPU_INFO = Path.of("/proc/cpuinfo");
+
+    /** A processor that a VM sees has this flag. */
+    private static final String HYPERVISOR_FLAG = "hypervisor";
+
+    /**
+     * @param canOpenDevice whether /dev/kvm opens
+     * @param deviceExists whether its device exists
+     * @param isRoot whether this process runs as root
+     * @param cpuFlags those of the processor
+     */
+    record KvmState(boolean canOpenDevice, boolean deviceExists, boolean isRoot, Set<String> cpuFlags) {}
+
+    @Override
+    public String subject() {
+        return SUBJECT;
+    }
+
+    @Override
+    public List<Finding> run() {
+        var state =
+                new KvmState(KvmCheck.canOpenDevice(), Files.exists(KVM_DEVICE), ProcessPrivileges.current().isRoot(), cpuFlags());
+        return Stream.concat(
+                        Stream.of(state.canOpenDevice() ? bootTestGuest(state) : evaluate(state, settingThatRequiresKvm)),
+                        warnIfNested(state.cpuFlags()).stream())
+                .toList();
+    }
+
+    @Override
+    public boolean hasOwnTimeout() {
+        return true;
+    }
+
+    private Finding bootTestGuest(KvmState state) {
+        if (!qemu.prefersKvm()) {
+            return Finding.poor(
+                    SUBJECT,
+                    "VMs run under emulation, which is many times slower, because belay.qemu.accel is %s."
+                            .formatted(qemu.accel()),
+                    "Remove that setting to use KVM.");
+        }
+        return KvmCheck.of(qemu.qemuBinary())
+                .map(check ->
+                        check.findFailure()
+                                .map(reason -> brokenKvmFinding(reason, settingThatRequiresKvm))
+                                .orElseGet(() -> evaluate(state, settingThatRequiresKvm)))
+                .orElse(
+                        Finding.unknown(
+                                SUBJECT,
+                                "/dev/kvm opens, but QEMU and the test guest are needed to test it.",
+                                "To fetch both and test KVM, run: belay demo --accel kvm"));
+    }
+
+    static Finding brokenKvmFinding(String reason, Optional<String> settingThatRequiresKvm) {
+        var remedy =
+                "If this machine is a VM, enable nested virtualization on its host. Otherwise check dmesg for KVM errors.";
+        return settingThatRequiresKvm
+                .map(setting ->
+                        Finding.bad(
+                                SUBJECT,
+                                "%s, so VMs cannot run with %s.".formatted(reason, setting),
+                                remedy))
+                .orElse(
+                        Finding.poor(
+                                SUBJECT,
+                                reason
+                                        + (KvmCheck.isConclusive(reason)
+                                                ? ", so VMs run under emulation, which is many times slower."
+                                                : ", so VMs may fail to start."),
+                                remedy));
+    }
+
+    /** A VM does not notice how long its host has paused it. */
+    static Optional<Finding> warnIfNested(Set<String> cpuFlags) {
+        return cpuFlags.contains(HYPERVISOR_FLAG)
+                ? Optional.of(
+                        Finding.poor(
+                                "machine",
+                                "This machine is itself a VM. If its host pauses it, for example for a memory snapshot, it is considered down and its VMs fail over.",
+                                "Never suspend this machine, and exclude memory from its snapshots."))
+                : Optional.empty();
+    }
+
+    private static Set<String> cpuFlags() {
+        try (var lines = Files.lines(CPU_INFO)) {
+            return lines.filter(line -> line.startsWith("flags"))
+                    .findFirst()
+                    .map(line -> Set.copyOf(List.of(line.split("\\s+"))))
+                    .orElse(Set.of());
+        } catch (IOException _) {
+            return Set.of();
+        }
+    }
+
+    static Finding evaluate(KvmState state, Optional<String> settingThatRequiresKvm) {
+        if (state.canOpenDevice()) {
+            return Finding.good(SUBJECT, "Hardware virtualization (KVM) is available.");
+        }
+        if (state.deviceExists() && !state.isRoot()) {
+            return Finding.unknown(
+                    SUBJECT, "You do not have permission to open /dev/kvm.", "Run as root.");
+        }
+        var description =
+                "%s, so %s."
+                        .formatted(
+                                cause(state),
+                                settingThatRequiresKvm
+                                        .map("VMs cannot start with %s"::formatted)
+                                        .orElse(
+                                                "VMs run under emulation, which is many times slower"));
+        return new Finding(
+                SUBJECT,
+                settingThatRequiresKvm.isPresent() ? Finding.Verdict.BAD : Finding.Verdict.POOR,
+                description,
+                remedy(state.cpuFlags())
+                        + settingThatRequiresKvm.map(_ -> " Alternatively, remove that setting.").orElse(""));
+    }
+
+    private static String cause(KvmState state) {
+        return state.deviceExists() ? "/dev/kvm exists but KVM does not work" : "/dev/kvm is missing";
+    }
+
+    private static String remedy(Set<String> cpuFlags) {
+        if (cpuFlags.contains("vmx") || cpuFlags.contains("svm")) {
+            return "Load the module: modprobe %s. If that fails, enable virtualization in the BIOS."
+                    .formatted(cpuFlags.contains("vmx") ? "kvm_intel" : "kvm_amd");
+        }
+        return cpuFlags.contains(HYPERVISOR_FLAG)
+                ? "This machine is itself a VM. Enable nested virtualization on its host."
+                : "Enable virtualization in the BIOS (Intel VT-x, AMD SVM).";
+    }
+}

@@ -1,0 +1,54 @@
+package dev.belay.doctor;
+
+import dev.belay.node.LocalTunnel;
+import dev.belay.tunnel.WireGuard;
+import java.util.List;
+
+/**
+ * Whether this machine's node could speak encrypted to others, and what that would cost.
+ *
+ * @param program as it is configured
+ */
+record WireGuardCheck(String program) implements Check {
+    private static final String SUBJECT = "encryption";
+
+    @Override
+    public String subject() {
+        return SUBJECT;
+    }
+
+    @Override
+    public List<Finding> run() {
+        return ProcessPrivileges.current().isRoot()
+                ? List.of(evaluate(LocalTunnel.detectWireGuard(program)))
+                : List.of(
+                        Finding.unknown(
+                                SUBJECT,
+                                "Checking for WireGuard support requires root.",
+                                "Run as root."));
+    }
+
+    static Finding evaluate(WireGuard support) {
+        return switch (support.implementation()) {
+            case KERNEL ->
+                    Finding.good(
+                            SUBJECT, "The kernel supports WireGuard for encrypting cluster traffic.");
+            case PROGRAM ->
+                    Finding.poor(
+                            SUBJECT,
+                            "Encryption falls back to wireguard-go because %s. This takes several times as much CPU time for each mirrored disk write and each lockstep checkpoint."
+                                    .formatted(support.reason()),
+                            "Use a kernel with WireGuard. Linux 5.6 and newer include the module.");
+            case UNKNOWN ->
+                    Finding.unknown(
+                            SUBJECT,
+                            "The WireGuard probe failed: %s.".formatted(support.reason()),
+                            "Run modprobe wireguard and try again.");
+            case NONE ->
+                    Finding.poor(
+                            SUBJECT,
+                            "Cluster traffic cannot be encrypted because %s.".formatted(support.reason()),
+                            support.remedy().orElse(""));
+        };
+    }
+}

@@ -1,0 +1,32 @@
+package dev.belay.feature;
+
+import dev.belay.cluster.NodeReport;
+import dev.belay.decision.status.Concern;
+import dev.belay.model.ServerName;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/** What features add to the cluster status. They register while the node starts. */
+public final class StatusSources {
+    private final List<Supplier<List<Concern>>> concernSources = new CopyOnWriteArrayList<>();
+    private volatile Function<ServerName, Optional<NodeReport>> reportLookup = _ -> Optional.empty();
+
+    public void addConcernSource(Supplier<List<Concern>> source) {
+        concernSources.add(source);
+    }
+
+    public void setReportLookup(Function<ServerName, Optional<NodeReport>> lookup) {
+        reportLookup = lookup;
+    }
+
+    public List<Concern> concerns() {
+        return concernSources.stream().flatMap(source -> source.get().stream()).toList();
+    }
+
+    public Optional<NodeReport> report(ServerName node) {
+        return reportLookup.apply(node);
+    }
+}

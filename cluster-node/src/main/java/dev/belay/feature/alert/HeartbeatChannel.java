@@ -1,0 +1,99 @@
+package dev.belay.feature.alert;
+
+import dev.belay.decision.alert.Alert;
+import dev.belay.decision.alert.AlertResolution;
+import dev.belay.model.ServerName;
+import dev.belay.os.TimeMark;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Calls a URL each minute while this node leads the journal, so that an outside service notices
+ * when no node can send alerts.
+ */
+final class HeartbeatChannel implements AlertChannel {
+    private static final Logger LOG = LoggerFactory.getLogger(HeartbeatChannel.class);
+
+    private final String name;
+    private final Supplier<WebhookClient.Payload> payload;
+    private final BooleanSupplier isLeader;
+    private final Duration interval;
+    private volatile Optional<DeliveryResult> lastFailure = Optional.empty();
+
+    private volatile boolean hasAttempted;
+
+    // Only the channel's thread uses these.
+    private TimeMark lastCallAt = TimeMark.now();
+    private Optional<WebhookClient.Payload> lastPayload = Optional.empty();
+
+    /**
+     * @param payload is sent at once when it changes
+     */
+    HeartbeatChannel(
+            String name,
+            Supplier<WebhookClient.Payload> payload,
+            BooleanSupplier isLeader,
+            Duration interval) {
+        this.name = name;
+        this.payload = payload;
+        this.isLeader = isLeader;
+        this.interval = interval;
+    }
+
+    @Override
+    public void sendDue() {
+        if (!isLeader.getAsBoolean()) {
+            // Retrying from here could hide that the leader is silent. A failure stays until the
+            // next leader has tried.
+            if (lastPayload.isEmpty() || lastCallAt.isOlderThan(interval.multipliedBy(2))) {
+                lastFailure = Optional.empty();
+            }
+            return;
+        }
+        var currentPayload = Optional.of(payload.get());
+        if (!currentPayload.equals(lastPayload) || lastCallAt.isOlderThan(interval)) {
+            lastCallAt = TimeMark.now();
+            lastPayload = currentPayload;
+            var _ = callUrl();
+        }
+    }
+
+    @Override
+    public DeliveryResult test(Alert alert) {
+        return callUrl();
+    }
+
+    private DeliveryResult callUrl() {
+        try {
+            var result = new DeliveryResult(name, WebhookClient.send(payload.get()), "");
+            if (!result.error().isEmpty() && lastFailure.isEmpty()) {
+                LOG.warn("cannot call the {} URL, will retry: {}", name, result.error());
+            }
+            lastFailure = Optional.of(result).filter(_ -> !result.error().isEmpty());
+            hasAttempted = true;
+            return result;
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            return DeliveryResult.failed(name, "interrupted");
+        }
+    }
+
+    @Override
+    public Optional<DeliveryResult> lastFailure() {
+        return lastFailure;
+    }
+
+    @Override
+    public String problemId(ServerName node) {
+        return AlertResolution.HEARTBEAT_ID_PREFIX + name;
+    }
+
+    @Override
+    public boolean isUntried() {
+        return !hasAttempted && isLeader.getAsBoolean();
+    }
+}

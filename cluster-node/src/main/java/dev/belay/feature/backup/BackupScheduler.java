@@ -1,0 +1,116 @@
+package dev.belay.feature.backup;
+
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
+import dev.belay.cluster.Singletons;
+import dev.belay.decision.backup.BackupPlan;
+import dev.belay.decision.backup.BackupPlanInput.RecordAttempt;
+import dev.belay.decision.backup.CompleteDiskCopies;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.BackupOptions;
+import dev.belay.model.VmName;
+import java.time.Clock;
+import java.util.Optional;
+import java.util.concurrent.ExecutionException;
+import java.util.function.BooleanSupplier;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes the backups that are due, one at a time, while this node leads the journal. When it leads
+ * no more it breaks its backup off, because the next leader begins that anew.
+ */
+final class BackupScheduler {
+    /** The cluster version from which on nodes know plans of backups. */
+    static final int MIN_CLUSTER_VERSION = 2;
+
+    private static final Logger LOG = LoggerFactory.getLogger(BackupScheduler.class);
+
+    private final ClusterReader reader;
+    private final EntityRequests entities;
+    private final BackupService backups;
+    private final BooleanSupplier isLeader;
+    private final ActorSystem<?> system;
+    private final Clock clock;
+
+    /**
+     * What came of the last backup, until this node has read that in the journal. Before that the
+     * backup looks due, and each repeat would push an older one out. Only the thread uses this.
+     */
+    private Optional<RecordAttempt> unconfirmedResult = Optional.empty();
+
+    BackupScheduler(
+            ClusterReader reader,
+            EntityRequests entities,
+            BackupService backups,
+            BooleanSupplier isLeader,
+            ActorSystem<?> system,
+            Clock clock) {
+        this.reader = reader;
+        this.entities = entities;
+        this.backups = backups;
+        this.isLeader = isLeader;
+        this.system = system;
+        this.clock = clock;
+    }
+
+    void poll() throws InterruptedException {
+        var plans = reader.state(Singletons.BACKUPS);
+        unconfirmedResult = unconfirmedResult.filter(result -> result.isNewTo(plans));
+        if (unconfirmedResult.isEmpty()
+                && !plans.plans().isEmpty()
+                && isLeader.getAsBoolean()
+                && reader.isCurrent()) {
+            var duePlan = plans.nextDue(clock.instant(), vm -> findVmWithCompleteDisks(vm).isPresent());
+            if (duePlan.isPresent()) {
+                unconfirmedResult = runBackup(duePlan.get());
+            }
+        }
+        if (unconfirmedResult.isPresent()) {
+            recordResult(unconfirmedResult.get());
+        }
+    }
+
+    private Optional<Present> findVmWithCompleteDisks(VmName name) {
+        return reader.vms().stream()
+                .filter(vm ->
+                        vm.vm().spec().name().equals(name) && !CompleteDiskCopies.of(vm).isEmpty())
+                .findFirst();
+    }
+
+    /** Empty: nothing is to be told, and the backup stays due. */
+    private Optional<RecordAttempt> runBackup(BackupPlan plan) throws InterruptedException {
+        var vm = findVmWithCompleteDisks(plan.vm());
+        if (vm.isEmpty()) {
+            return Optional.empty();
+        }
+        var schedule = plan.schedule();
+        var startedAt = clock.instant();
+        var parameters =
+                BackupParametersFactory.create(reader, vm.get().vm().spec(), schedule.directory(), schedule.keep(), startedAt);
+        LOG.info("starting daily backup of {} to {}", plan.vm(), parameters.directory());
+        return new BackupMonitor(system, clock, startedAt, () -> shouldContinue(plan))
+                .awaitResult(backups.start(vm.get(), parameters, BackupOptions.DAILY))
+                .map(attempt -> new RecordAttempt(plan.vm(), plan.createdAt(), attempt));
+    }
+
+    private boolean shouldContinue(BackupPlan plan) {
+        return isLeader.getAsBoolean()
+                && reader.state(Singletons.BACKUPS)
+                        .find(plan.vm())
+                        .filter(plan::isSameSchedule)
+                        .isPresent();
+    }
+
+    private void recordResult(RecordAttempt result) throws InterruptedException {
+        try {
+            var _ =
+                    entities.request(Singletons.BACKUPS, result, Optional.empty())
+                            .toCompletableFuture()
+                            .get();
+        } catch (ExecutionException e) {
+            LOG.info("cannot record the backup result for {}: {}", result.vm(), e.toString());
+        }
+    }
+}

@@ -1,0 +1,171 @@
+package dev.belay.feature.image;
+
+import dev.belay.http.Handlers;
+import dev.belay.backup.Checksum;
+import dev.belay.decision.access.RequestAudited;
+import dev.belay.entity.Reply;
+import dev.belay.http.ReplyAwaiter;
+import dev.belay.http.Problem;
+import dev.belay.http.ProblemException;
+import dev.belay.http.QueryParameters;
+import dev.belay.http.TaskRegistry;
+import dev.belay.job.ProgressLine;
+import dev.belay.job.ProgressJob;
+import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Optional;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.scaladsl.model.EntityStreamException;
+import org.apache.pekko.stream.StreamTcpException;
+import org.apache.pekko.stream.javadsl.Source;
+import org.apache.pekko.stream.javadsl.StreamConverters;
+
+/** Adds images whose files must first be received or verified. */
+record ImageIngestion(
+        ImageResource.Importer importer,
+        Optional<ImageTransfer> transfers,
+        ExpectedChecksum expectedChecksum) {
+    /** Returns the progress of downloading and adding an image. Nothing begins until it is read. */
+    Source<ProgressLine, ?> downloadAndAdd(
+            String name, ImageDownload download, URI url, boolean allowLocal, RequestAudited audit) {
+        var transfer = requireTransfer();
+        var file = transfer.reserve(name);
+        var downloadProgress =
+                runStep(
+                        "download the image from " + url.getHost(),
+                        progress -> {
+                            try (var response = download.open(url, allowLocal)) {
+                                transfer.receive(
+                                        response.body(),
+                                        response.length(),
+                                        file,
+                                        expectedChecksum,
+                                        bytesDone ->
+                                                progress.reportBytes(
+                                                        bytesDone, Math.max(0, response.length())));
+                            }
+                        });
+        return releaseOnTermination(TaskRegistry.chain(downloadProgress, _ -> add(name, file, audit)), file);
+    }
+
+    /** Returns the progress of verifying and adding a file that is already on this server. */
+    Source<ProgressLine, ?> verifyAndAdd(String name, String path, RequestAudited audit) {
+        var reservedPath = requireTransfer().reserve(name);
+        var verifyProgress =
+                runStep(
+                        "verify " + QueryParameters.toDisplayText(path),
+                        progress -> {
+                            var file = Path.of(path);
+                            if (!Files.isRegularFile(file)) {
+                                throw new IOException(
+                                        "it is missing or not a regular file. Check the path on the server");
+                            }
+                            var progressListener =
+                                    Checksum.cumulativeProgress(
+                                            Files.size(file),
+                                            readProgress -> progress.reportBytes(readProgress.done(), readProgress.total()));
+                            expectedChecksum.verify(Checksum.of(file, progressListener).sha256());
+                        });
+        return releaseOnTermination(
+                TaskRegistry.chain(verifyProgress, _ -> progressOrThrow(Handlers.await(importer.add(name, path, audit)))),
+                reservedPath);
+    }
+
+    private static Source<ProgressLine, ?> runStep(String action, ProgressJob.Task work) {
+        var job =
+                new ProgressJob(
+                        action,
+                        progress -> {
+                            try {
+                                work.run(progress);
+                            } catch (IOException e) {
+                                var reason =
+                                        e.getCause() instanceof EntityStreamException
+                                                        || e.getCause()
+                                                                instanceof StreamTcpException
+                                                ? "the response is truncated, malformed or has a chunk over 2 MiB. Try again, or upload the file"
+                                                : e.getMessage();
+                                throw new IOException(
+                                        "Cannot %s: %s. Nothing was changed."
+                                                .formatted(action, reason),
+                                        e);
+                            }
+                            progress.send(ProgressLine.succeeded(Map.of()));
+                        });
+        return job.updates();
+    }
+
+    /** Returns when the body is stored, with the progress of adding it. */
+    Source<ProgressLine, ?> receiveAndAdd(String name, HttpRequest request, RequestAudited audit) {
+        var transfer = requireTransfer();
+        var file = transfer.reserve(name);
+        var entity = request.entity().withoutSizeLimit();
+        var body =
+                entity.getDataBytes()
+                        .runWith(
+                                StreamConverters.asInputStream(ImageTransfer.READ_TIMEOUT),
+                                TaskRegistry.materializer(request));
+        Runnable receive =
+                () -> {
+                    try (body) {
+                        transfer.receive(
+                                body,
+                                entity.getContentLengthOption().orElse(-1),
+                                file,
+                                expectedChecksum,
+                                _ -> {});
+                    } catch (IOException e) {
+                        throw new ProblemException(
+                                Problem.Code.CONFLICT,
+                                "The upload failed: %s. Nothing was changed."
+                                        .formatted(e.getMessage()),
+                                "Check the file, the connection and the free space, and try again.");
+                    }
+                };
+        try {
+            Handlers.await(Handlers.offload("upload " + name, receive));
+            return releaseOnTermination(add(name, file, audit), file);
+        } catch (RuntimeException | Error e) {
+            Handlers.await(Handlers.offload("discard " + name, () -> transfer.release(file)));
+            throw e;
+        }
+    }
+
+    private Source<ProgressLine, ?> add(String name, Path file, RequestAudited audit) {
+        return progressOrThrow(hideTemporaryPath(Handlers.await(importer.add(name, file.toString(), audit)), file));
+    }
+
+    static Source<ProgressLine, ?> progressOrThrow(Reply<Source<ProgressLine, ?>> startReply) {
+        return ReplyAwaiter.getOrThrow(
+                startReply, ReplyAwaiter.asConflict(" Nothing was changed.", "Fix the problem and try again."));
+    }
+
+    private Source<ProgressLine, ?> releaseOnTermination(Source<ProgressLine, ?> lines, Path file) {
+        return lines.watchTermination((_, termination) ->
+                termination.whenCompleteAsync(
+                        (_, _) -> requireTransfer().release(file), Thread::startVirtualThread));
+    }
+
+    private ImageTransfer requireTransfer() {
+        return transfers.orElseThrow(() ->
+                new ProblemException(
+                        Problem.Code.CONFLICT,
+                        "This node is a witness and does not store images. Nothing was changed.",
+                        "Use the web console or API of a server."));
+    }
+
+    /** The temporary file is gone when the user reads a refusal, so no command can repair it. */
+    private static Reply<Source<ProgressLine, ?>> hideTemporaryPath(
+            Reply<Source<ProgressLine, ?>> reply, Path file) {
+        return reply instanceof Reply.Refused<Source<ProgressLine, ?>>(_, var reason)
+                ? Reply.conflict(
+                        reason.replaceFirst(
+                                        " On this server, run: .*",
+                                        " Provide an uncompressed ISO or disk image.")
+                                .replace(file.toString(), "'" + file.getFileName() + "'"))
+                : reply;
+    }
+}

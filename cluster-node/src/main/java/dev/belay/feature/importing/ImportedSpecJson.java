@@ -1,0 +1,67 @@
+package dev.belay.feature.importing;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.http.Json;
+import dev.belay.http.Problem;
+import dev.belay.http.RequestBody;
+import dev.belay.input.DocumentParser;
+import dev.belay.model.VmSpec;
+import dev.belay.spec.SpecParser;
+import java.util.Locale;
+
+/** Writes an imported VM as a user would: only the fields that an import sets. */
+final class ImportedSpecJson {
+    private ImportedSpecJson() {}
+
+    static ObjectNode of(VmSpec spec) {
+        var vm = Json.MAPPER.createObjectNode();
+        vm.put("name", spec.name().value())
+                .put("system", enumLabel(spec.guestOs()))
+                .put("firmware", enumLabel(spec.firmware()))
+                .put("cpus", spec.cpus())
+                .put("memoryMiB", spec.memoryMiB())
+                .put("tpm", spec.hardware().hasTpm());
+        spec.hardware().uuid().ifPresent(uuid -> vm.put("uuid", uuid));
+        if (spec.guestAgent()) {
+            vm.put("guestAgent", true);
+        }
+        spec.after().forEach(dependency -> vm.withArrayProperty("after").add(dependency.value()));
+        var disks = vm.putArray("disks");
+        for (var disk : spec.disks()) {
+            var fields =
+                    disks.addObject()
+                            .put("name", disk.name())
+                            .put("kind", enumLabel(disk.kind()))
+                            .put("bus", enumLabel(disk.bus()));
+            disk.path().ifPresent(path -> fields.put("image", path));
+            if (disk.sizeMiB() > 0) {
+                fields.put("sizeMiB", disk.sizeMiB());
+            }
+        }
+        var nics = vm.putArray("nics");
+        for (var nic : spec.nics()) {
+            var fields = nics.addObject().put("bridge", nic.bridge());
+            nic.vlan().ifPresent(id -> fields.put("vlan", id));
+            fields.put("mac", nic.mac()).put("model", enumLabel(nic.model()));
+        }
+        return vm;
+    }
+
+    /** Validates the VM as if a user had written it, which also adds its internal disks. */
+    static VmSpec validate(VmSpec spec) {
+        var json = of(spec);
+        // A guest can write any header into its disk, so the format is never probed.
+        json.path("disks").forEach(disk -> ((ObjectNode) disk).put("format", "raw"));
+        return switch (SpecParser.parse(json.toString(), DocumentParser.Syntax.JSON)) {
+            case SpecParser.Parsed(var parsedSpec) -> parsedSpec;
+            case SpecParser.InvalidFields(var errors) ->
+                    throw RequestBody.invalid(Problem.Code.INVALID_SPEC, errors);
+            case SpecParser.ParsedList _, SpecParser.Malformed _ ->
+                    throw new IllegalStateException("Cannot parse the file of " + spec.name());
+        };
+    }
+
+    private static String enumLabel(Enum<?> value) {
+        return value.name().toLowerCase(Locale.ROOT).replace('_', '-');
+    }
+}

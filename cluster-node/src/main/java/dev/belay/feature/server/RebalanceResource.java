@@ -1,0 +1,144 @@
+package dev.belay.feature.server;
+
+import dev.belay.decision.VmInput;
+import dev.belay.decision.status.RebalancePlanner;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.words.VmExplanation;
+import dev.belay.entity.Reply;
+import dev.belay.http.ApiContext;
+import dev.belay.http.Caller;
+import dev.belay.http.ReplyAwaiter;
+import dev.belay.http.QueryParameters;
+import dev.belay.http.RequestBody;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
+import dev.belay.job.ProgressLine;
+import dev.belay.job.ProgressJob;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import org.apache.pekko.http.javadsl.model.HttpEntity;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+
+/** {@code /spread}: proposes live migrations, and makes them one at a time. */
+record RebalanceResource(ApiContext api) implements Resource {
+
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
+
+    /** Time spent copying does not count: a copy fails by itself if it makes no progress. */
+    private static final Duration FINISH_TIMEOUT = Duration.ofHours(12);
+
+    private record Step(String vm, String to) {}
+
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("proposeSpread", this::propose);
+        routes.on("spread", this::rebalance);
+    }
+
+    private HttpResponse propose(HttpRequest request) {
+        QueryParameters.of(request);
+        var accessibleVms =
+                api.reader().vms().stream()
+                        .filter(vm -> Caller.of(request).canAccess(vm.vm().spec().name()))
+                        .toList();
+        return api.respondWith(RebalancePlanner.propose(accessibleVms, api.reader().view(), Instant.now()));
+    }
+
+    private HttpResponse rebalance(HttpRequest request) {
+        QueryParameters.of(request);
+        var steps =
+                RequestBody.read(
+                        (HttpEntity.Strict) request.entity(),
+                        "moves (vm and to)",
+                        fields ->
+                                fields.list(
+                                        "moves",
+                                        RebalancePlanner.MAX_MIGRATIONS,
+                                        element ->
+                                                fields.object(element)
+                                                        .map(stepFields -> {
+                                                            var step =
+                                                                    new Step(
+                                                                            stepFields.required(
+                                                                                    "vm",
+                                                                                    stepFields.text(
+                                                                                            "vm",
+                                                                                            40),
+                                                                                    "a VM name"),
+                                                                            stepFields.required(
+                                                                                    "to",
+                                                                                    stepFields.text(
+                                                                                            "to",
+                                                                                            60),
+                                                                                    "a server name"));
+                                                            stepFields.rejectUnknownFields(
+                                                                    Set.of("from", "why"));
+                                                            return step;
+                                                        })));
+        var caller = Caller.of(request);
+        var job =
+                new ProgressJob(
+                        "spread",
+                        progress -> {
+                            for (int i = 0; i < steps.size(); i++) {
+                                progress.reportPercent(100 * i / steps.size());
+                                migrate(steps.get(i), caller);
+                            }
+                            progress.send(ProgressLine.succeeded(Map.of()));
+                        });
+        return api.tasks().trackAndRespond(request, "Spread VMs", Optional.empty(), job.updates());
+    }
+
+    /** Returns when the VM is protected on its new server. */
+    private void migrate(Step step, Caller caller) throws IOException, InterruptedException {
+        var name = new VmName(step.vm());
+        var target = new ServerName(step.to());
+        var request = new VmInput.Migrate(target);
+        if (api.replyAwaiter().awaitWithTimeout(api.entities().request(name, request, caller.auditEvent(request)))
+                instanceof Reply.Refused<VmState>(_, var reason)) {
+            throw abortError(name, reason);
+        }
+        var elapsed = Duration.ZERO;
+        while (true) {
+            var view = api.reader().view();
+            var vm =
+                    api.reader().vms().stream()
+                            .filter(candidate -> candidate.vm().spec().name().equals(name))
+                            .findFirst()
+                            .orElseThrow(() -> abortError(name, "It was deleted"));
+            boolean isOnTarget =
+                    RunRights.current(vm).filter(runRight -> runRight.server().equals(target)).isPresent();
+            if (isOnTarget && VmExplanation.protection(vm, view) == VmExplanation.Protection.PROTECTED) {
+                return;
+            }
+            // At first, this node may not have read of the request.
+            boolean isAbandoned =
+                    !vm.vm().shouldRun()
+                            || (!isOnTarget
+                                    && vm.vm().migrationTarget().isEmpty()
+                                    && elapsed.compareTo(START_TIMEOUT) > 0);
+            if (isAbandoned || elapsed.compareTo(FINISH_TIMEOUT) > 0) {
+                throw abortError(name, VmExplanation.of(vm, view));
+            }
+            Thread.sleep(POLL_INTERVAL);
+            if (!(vm instanceof VmState.Syncing)) {
+                elapsed = elapsed.plus(POLL_INTERVAL);
+            }
+        }
+    }
+
+    private static IOException abortError(VmName vm, String reason) {
+        return new IOException(
+                "Stopped at VM '%s', and made no further moves. %s"
+                        .formatted(vm, ReplyAwaiter.asSentence(reason)));
+    }
+}

@@ -1,0 +1,144 @@
+package dev.belay.feature.vm;
+
+import dev.belay.decision.OrphanedDisks;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.http.Problem.Code;
+import dev.belay.http.ProblemException;
+import dev.belay.http.QueryParameters;
+import dev.belay.model.DiskSpec;
+import dev.belay.model.Epoch;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.replica.DiskFile;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/**
+ * Whether a new VM goes on with the mirrored disks of an earlier one.
+ *
+ * @param lastEpoch the earlier VM's newest epoch; empty: there is only one that left any
+ * @param sourceVm the earlier VM's name; empty: it is the new one's
+ */
+record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> sourceVm) {
+    static final String DISKS_PARAMETER = "disks";
+    static final String SOURCE_VM_PARAMETER = "of";
+    private static final Pattern EPOCH_PATTERN = Pattern.compile("e([0-9]{1,18})");
+
+    static DiskReuse of(QueryParameters query) {
+        var sourceVm = query.text(SOURCE_VM_PARAMETER).map(VmResource::parseName);
+        var text = query.text(DISKS_PARAMETER).orElse(sourceVm.isPresent() ? "kept" : "new");
+        var epochMatcher = EPOCH_PATTERN.matcher(text);
+        if (epochMatcher.matches()) {
+            return new DiskReuse(true, Optional.of(new Epoch(Long.parseLong(epochMatcher.group(1)))), sourceVm);
+        }
+        if (text.equals("new") && sourceVm.isPresent()) {
+            throw new ProblemException(
+                    Code.INVALID_PARAMETER,
+                    "Parameter of=%s requires disks=kept and cannot be combined with disks=new. Nothing was changed."
+                            .formatted(sourceVm.get()),
+                    "Remove one of the two parameters.");
+        }
+        return switch (text) {
+            case "new" -> new DiskReuse(false, Optional.empty(), Optional.empty());
+            case "kept" -> new DiskReuse(true, Optional.empty(), sourceVm);
+            default ->
+                    throw new ProblemException(
+                            Code.INVALID_PARAMETER,
+                            "Parameter 'disks' must be new, kept, or the last epoch of a deleted VM (such as e7), not '%s'. Nothing was changed."
+                                    .formatted(QueryParameters.toDisplayText(text)),
+                            "Use disks=kept to reuse the mirrored disks of the previous VM with this name.");
+        };
+    }
+
+    /** The same specifications; cloud-init knows the guest whose disks they go on with. */
+    SpecBody.Specs withCloudInitIdentity(SpecBody.Specs specs) {
+        return sourceVm.map(sourceName ->
+                        new SpecBody.Specs(
+                                specs.specs().stream()
+                                        .map(spec ->
+                                                spec.withCloudInit(
+                                                        spec.cloudInit()
+                                                                .map(cloudInit ->
+                                                                        cloudInit.withDefaultInstanceId(sourceName))))
+                                        .toList(),
+                                specs.isBatch()))
+                .orElse(specs);
+    }
+
+    VmInput.Request createCommand(VmSpec spec, boolean start, VmInput.AvailableDisks available) {
+        return new VmInput.CreateWithDisks(spec, start, lastEpoch, available);
+    }
+
+    /** The disks that the user means; none where that is not clear. */
+    List<OrphanedDisks> select(List<OrphanedDisks> available) {
+        var candidates = available.stream().filter(orphans -> !orphans.detached()).toList();
+        return lastEpoch.map(epoch -> candidates.stream().filter(orphans -> orphans.lastEpoch().equals(epoch)).toList())
+                .orElse(candidates.size() == 1 ? candidates : List.of());
+    }
+
+    /**
+     * What a deleted VM left and is still there.
+     *
+     * @param files on the servers that answer
+     */
+    static VmInput.AvailableDisks findAvailable(VmName vm, VmState state, Map<ServerName, List<DiskFile>> files) {
+        return switch (state) {
+            case VmState.Absent absent ->
+                    new VmInput.AvailableDisks(
+                            vm,
+                            absent.orphanedDisks().stream()
+                                    .filter(orphans -> mayStillExist(vm, orphans, files))
+                                    .toList());
+            case VmState.Present _ ->
+                    throw new ProblemException(
+                            Code.CONFLICT,
+                            "VM '%s' still exists and needs its disks. Nothing was changed."
+                                    .formatted(vm),
+                            "Stop and delete it first (its disks are kept): belay vm delete " + vm);
+        };
+    }
+
+    /**
+     * Whether files of these disks are still there, as somebody may have removed them. If a server
+     * that had the newest does not answer, nobody knows, and they count as there.
+     */
+    private static boolean mayStillExist(
+            VmName vm, OrphanedDisks orphans, Map<ServerName, List<DiskFile>> files) {
+        return !files.keySet().containsAll(orphans.upToDateServers())
+                || files.values().stream()
+                        .flatMap(List::stream)
+                        .filter(file -> file.vm().equals(vm))
+                        .anyMatch(file -> DiskFileView.containsFile(orphans, file));
+    }
+
+    /** Tells which old disks a new VM did not go on with, and how it could. */
+    static Optional<String> unusedDisksWarning(VmState state, Map<ServerName, List<DiskFile>> files) {
+        return state instanceof VmState.Present present
+                        && !present.vm().spec().mirroredDiskIndexes().isEmpty()
+                ? present.vm().diskHistory().orphanedDisks().stream()
+                        .filter(orphans -> !orphans.detached())
+                        .filter(orphans -> mayStillExist(present.vm().spec().name(), orphans, files))
+                        .findFirst()
+                        .filter(_ -> present.vm().diskHistory().inheritedEpochs().isEmpty())
+                        .map(orphans -> unusedDisksWarning(present.vm().spec(), orphans))
+                : Optional.empty();
+    }
+
+    private static String unusedDisksWarning(VmSpec spec, OrphanedDisks orphans) {
+        return "A previous VM named '%1$s' left orphaned disks: %2$s (up to date on %3$s). They are kept, but this VM does not use them. To reuse them, run belay vm show %1$s --json > <file>, belay vm delete %1$s --force, then belay vm create -f <file> --with-old-disks=%4$s. To list or remove them: belay vm disks."
+                .formatted(
+                        spec.name(),
+                        orphans.disks().stream()
+                                .map(DiskSpec::name)
+                                .collect(Collectors.joining(", ")),
+                        orphans.upToDateServers().stream()
+                                .map(ServerName::value)
+                                .collect(Collectors.joining(" and ")),
+                        orphans.lastEpoch());
+    }
+}

@@ -1,0 +1,89 @@
+package dev.belay.feature.vm;
+
+import dev.belay.decision.OrphanedDisks;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.http.Problem.Code;
+import dev.belay.http.ProblemException;
+import dev.belay.model.DiskKind;
+import dev.belay.model.DiskSpec;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.replica.DiskFile;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/**
+ * Finds disks that began as an image and now get a size in its place. Only their files tell how
+ * large they are; with a smaller size a second copy would never be whole.
+ */
+final class DroppedImageCheck {
+    private DroppedImageCheck() {}
+
+    /** All disks that a new specification may go on with. */
+    static List<OrphanedDisks> reusableDisks(Vm vm) {
+        var attachedDisks =
+                new OrphanedDisks(
+                        vm.spec().mirroredDiskIndexes().stream().map(vm.spec().disks()::get).toList(),
+                        vm.upToDateServers(),
+                        vm.diskHistory().ownedEpochs(vm.epoch()),
+                        false);
+        return Stream.concat(Stream.of(attachedDisks), vm.diskHistory().orphanedDisks().stream().filter(OrphanedDisks::detached))
+                .toList();
+    }
+
+    static boolean dropsAnyImage(VmSpec desiredSpec, List<OrphanedDisks> existingDisks) {
+        return existingDisks.stream()
+                .filter(diskSet -> !diskSet.upToDateServers().isEmpty())
+                .flatMap(diskSet -> diskSet.disks().stream())
+                .anyMatch(oldDisk -> desiredSpec.disks().stream().anyMatch(disk -> dropsImage(oldDisk, disk)));
+    }
+
+    private static boolean dropsImage(DiskSpec oldDisk, DiskSpec disk) {
+        return disk.kind() == DiskKind.MIRRORED
+                && disk.name().equals(oldDisk.name())
+                && oldDisk.path().isPresent()
+                && disk.path().isEmpty();
+    }
+
+    /**
+     * @param vm the one under whose name the files are
+     */
+    static void refuseShrinking(
+            VmSpec desiredSpec, VmName vm, List<OrphanedDisks> existingDisks, Map<ServerName, List<DiskFile>> files) {
+        for (var diskSet : existingDisks) {
+            for (var oldDisk : diskSet.disks()) {
+                desiredSpec.disks().stream()
+                        .filter(disk -> !diskSet.upToDateServers().isEmpty() && dropsImage(oldDisk, disk))
+                        .forEach(disk -> refuseShrinking(disk, vm, diskSet, files));
+            }
+        }
+    }
+
+    private static void refuseShrinking(
+            DiskSpec disk, VmName vm, OrphanedDisks diskSet, Map<ServerName, List<DiskFile>> files) {
+        int actualSizeMiB =
+                diskSet.upToDateServers().stream()
+                        .flatMap(server -> files.getOrDefault(server, List.of()).stream())
+                        .filter(file -> file.vm().equals(vm) && file.disk().equals(disk.name()))
+                        .filter(file -> DiskFileView.containsFile(diskSet, file))
+                        .mapToInt(DiskFile::sizeMiB)
+                        .max()
+                        .orElseThrow(() ->
+                                refusal(
+                                        "Cannot determine the size of disk '%s': no server with an up-to-date copy has reported it."
+                                                .formatted(disk.name()),
+                                        "Keep the image in the specification, or try again once the disk appears in 'belay vm disks'."));
+        if (disk.sizeMiB() < actualSizeMiB) {
+            throw refusal(
+                    "Disk '%s' is %d MiB and cannot be shrunk because it contains data."
+                            .formatted(disk.name(), actualSizeMiB),
+                    "Replace the image with sizeMiB: %d or more.".formatted(actualSizeMiB));
+        }
+    }
+
+    private static ProblemException refusal(String reason, String hint) {
+        return new ProblemException(Code.CONFLICT, reason + " Nothing was changed.", hint);
+    }
+}

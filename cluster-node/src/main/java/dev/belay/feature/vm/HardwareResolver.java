@@ -1,0 +1,123 @@
+package dev.belay.feature.vm;
+
+import dev.belay.admin.ClusterReader;
+import dev.belay.decision.CpuIdentity;
+import dev.belay.decision.QemuInfo;
+import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.vm.fit.CommonCpuFlags;
+import dev.belay.decision.vm.fit.DeviceIdentity;
+import dev.belay.http.Problem;
+import dev.belay.http.ProblemException;
+import dev.belay.http.RequestBody;
+import dev.belay.input.NicAddresses;
+import dev.belay.model.BootOrder;
+import dev.belay.model.CpuLevel;
+import dev.belay.model.Firmware;
+import dev.belay.model.GuestOs;
+import dev.belay.model.Hardware;
+import dev.belay.model.VmSpec;
+import dev.belay.spec.SpecReader;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+
+/** Chooses the virtual hardware that a request leaves open. */
+record HardwareResolver(ClusterReader reader) {
+    private static final int HARDWARE_MIN_CLUSTER_VERSION = 3;
+    private static final int SLOTS_MIN_CLUSTER_VERSION = 4;
+
+    /** During an update, a new VM gets only what older nodes know. */
+    VmSpec forNewVm(VmSpec spec) {
+        var generated = generateAutomaticValues(spec, Hardware.LEGACY.withCpu(commonCpuLevel(spec)));
+        boolean isWindows = spec.guestOs() == GuestOs.WINDOWS;
+        boolean needsTpm =
+                isWindows
+                        && spec.firmware() != Firmware.BIOS
+                        && spec.disks().size() < SpecReader.MAX_DISKS;
+        var defaults =
+                reader.version() < HARDWARE_MIN_CLUSTER_VERSION
+                        ? Hardware.LEGACY
+                        : generated.withRng(Optional.of(true))
+                                .withTpm(Optional.of(needsTpm))
+                                .withGenerationId(generated.generationId().filter(_ -> isWindows));
+        // An ID in the request comes from a backup or another VM, and must not be used again.
+        var requested =
+                spec.hardware()
+                        .withGenerationId(
+                                spec.hardware()
+                                        .generationId()
+                                        .map(id -> id.equals(Hardware.NONE) ? id : Hardware.AUTO));
+        return applyAndValidate(spec, requested.resolve(defaults, generated), VmSpec.of(spec.name(), 0));
+    }
+
+    /** Returns the request for a VM that {@code vm show} or a backup describes. */
+    VmSpec forCopy(VmSpec spec) {
+        return BootOrder.withoutDetached(spec)
+                .withHardware(
+                        spec.hardware().withFlags(commonCpuFlags(spec).restorableFlags()).withoutDefaults());
+    }
+
+    VmSpec forChange(VmSpec desiredSpec, VmSpec currentSpec) {
+        return applyAndValidate(
+                desiredSpec, desiredSpec.hardware().resolve(currentSpec.hardware(), generateAutomaticValues(desiredSpec, currentSpec.hardware())), currentSpec);
+    }
+
+    static VmSpec withDevicesOf(VmSpec desiredSpec, VmSpec currentSpec) {
+        return DeviceIdentity.resolve(desiredSpec, currentSpec, number -> NicAddresses.generateMac(desiredSpec.name(), number));
+    }
+
+    static VmSpec requireValidDevices(VmSpec spec, VmSpec currentSpec) {
+        var errors = DeviceIdentity.validate(spec, currentSpec);
+        if (!errors.isEmpty()) {
+            throw RequestBody.invalid(Problem.Code.INVALID_SPEC, errors);
+        }
+        return spec;
+    }
+
+    /** During an update, such a specification cannot even be sent to a server for checking. */
+    void requireSupported(VmSpec spec) {
+        if (spec.slots().isEmpty()
+                && spec.bootOrder().isEmpty()
+                && spec.hardware().flags().isEmpty()) {
+            return;
+        }
+        reader.versionRefusal(SLOTS_MIN_CLUSTER_VERSION)
+                .ifPresent(reason -> {
+                    throw new ProblemException(
+                            Problem.Code.CONFLICT,
+                            "Cannot store the VM's device slots, boot order or CPU flags yet: %s.%s"
+                                    .formatted(reason, VmResource.NOTHING_CHANGED),
+                            "Try again when the update is final.");
+                });
+    }
+
+    CommonCpuFlags commonCpuFlags(VmSpec spec) {
+        return new CommonCpuFlags(spec, qemuInfoOfAllowedServers(spec));
+    }
+
+    private static VmSpec applyAndValidate(VmSpec desiredSpec, Hardware hardware, VmSpec currentSpec) {
+        return requireValidDevices(withDevicesOf(desiredSpec.withResolvedHardware(hardware), currentSpec), currentSpec);
+    }
+
+    /** The flags depend on the CPU model, which comes from {@code base} if the request omits it. */
+    private Hardware generateAutomaticValues(VmSpec spec, Hardware base) {
+        var generated =
+                Hardware.LEGACY
+                        .withCpu(commonCpuLevel(spec))
+                        .withUuid(Optional.of(UUID.randomUUID().toString()))
+                        .withGenerationId(Optional.of(UUID.randomUUID().toString()));
+        return generated.withFlags(
+                commonCpuFlags(spec.withHardware(spec.hardware().resolve(base, generated))).automaticFlags());
+    }
+
+    private Optional<String> commonCpuLevel(VmSpec spec) {
+        return CpuIdentity.commonLevel(qemuInfoOfAllowedServers(spec)).map(CpuLevel::text);
+    }
+
+    private List<Optional<QemuInfo>> qemuInfoOfAllowedServers(VmSpec spec) {
+        return reader.view().servers().stream()
+                .filter(server -> spec.placement().allows(server.name()))
+                .map(ServerView::qemu)
+                .toList();
+    }
+}

@@ -1,0 +1,134 @@
+package dev.belay.feature.vm;
+
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.NodeInfo;
+import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.http.ReplyAwaiter;
+import dev.belay.http.Problem;
+import dev.belay.http.Problem.Code;
+import dev.belay.http.ProblemException;
+import dev.belay.http.RequestBody;
+import dev.belay.model.FieldError;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmSpec;
+import dev.belay.replica.EligibilityReport;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * Whether there is a server for a VM that somebody wants to create. One that is only full counts:
+ * the VM waits for room. For a server that does not exist it would wait for ever.
+ */
+record PlacementValidator(ClusterReader reader) {
+    /**
+     * Refuses a placement that names unknown servers, as nobody should wait for a misspelt one. New
+     * ones can be added to the cluster's configuration first.
+     */
+    void refuseUnknownServers(VmSpec spec) {
+        var knownServers =
+                reader.nodes().stream()
+                        .filter(node -> node.role().equals("server"))
+                        .map(NodeInfo::name)
+                        .toList();
+        var placement = spec.placement();
+        var errors = new ArrayList<FieldError>();
+        errors.addAll(unknownServerErrors("only", placement.only(), knownServers));
+        errors.addAll(unknownServerErrors("prefer", placement.prefer(), knownServers));
+        errors.addAll(unknownServerErrors("avoid", placement.avoid(), knownServers));
+        if (!errors.isEmpty()) {
+            throw RequestBody.invalid(Code.INVALID_SPEC, errors);
+        }
+    }
+
+    private static List<FieldError> unknownServerErrors(
+            String field, List<ServerName> requestedServers, List<ServerName> knownServers) {
+        var servers = knownServers.stream().map(ServerName::value).sorted().toList();
+        return IntStream.range(0, requestedServers.size())
+                .filter(i -> !knownServers.contains(requestedServers.get(i)))
+                .mapToObj(i ->
+                        new FieldError(
+                                "placement.%s[%d]".formatted(field, i),
+                                "expected one of the cluster's servers (%s), but got '%s'"
+                                        .formatted(String.join(", ", servers), requestedServers.get(i))))
+                .toList();
+    }
+
+    /**
+     * @param reports what each server that answered has against the VM
+     */
+    void requireEligibleServer(VmSpec spec, Map<ServerName, EligibilityReport> reports) {
+        var obstaclesByServer = obstacles(spec, reports);
+        // No server answers: nobody knows of an obstacle, and the VM waits for its first server.
+        if (obstaclesByServer.isEmpty() || obstaclesByServer.values().stream().anyMatch(List::isEmpty)) {
+            return;
+        }
+        var explanation = String.join(" ", groupByMessage(obstaclesByServer));
+        throw new ProblemException(
+                new Problem(
+                        Code.NO_SERVER_FITS,
+                        "VM '%s' cannot run on any %s. %s Nothing was changed."
+                                .formatted(
+                                        spec.name(),
+                                        spec.placement().only().isEmpty()
+                                                ? "reachable server"
+                                                : "reachable server in placement.only",
+                                        explanation),
+                        "Change the specification, or fix these problems on at least one server.",
+                        Map.of("servers", obstaclesByServer)));
+    }
+
+    /** Tells what will harm the VM on servers that it may run on, with their names. */
+    static List<String> warnings(VmSpec spec, Map<ServerName, EligibilityReport> reports) {
+        var warningsByServer = new TreeMap<String, List<String>>();
+        reports.forEach((server, report) -> {
+            if (spec.placement().allows(server)
+                    && report.problems().isEmpty()
+                    && !report.warnings().isEmpty()) {
+                warningsByServer.put(server.value(), report.warnings());
+            }
+        });
+        return groupByMessage(warningsByServer);
+    }
+
+    /** Says in one sentence what is the same for several servers. */
+    private static List<String> groupByMessage(Map<String, List<String>> messagesByServer) {
+        var serversByMessages = new LinkedHashMap<List<String>, List<String>>();
+        messagesByServer.forEach(
+                (server, messages) -> serversByMessages.computeIfAbsent(messages, _ -> new ArrayList<>()).add(server));
+        return serversByMessages.entrySet().stream()
+                .map(group ->
+                        String.join(", ", group.getValue())
+                                + ": "
+                                + group.getKey().stream()
+                                        .map(ReplyAwaiter::asSentence)
+                                        .collect(Collectors.joining(" ")))
+                .toList();
+    }
+
+    private TreeMap<String, List<String>> obstacles(VmSpec spec, Map<ServerName, EligibilityReport> reports) {
+        var view = reader.view();
+        var obstacles = new TreeMap<String, List<String>>();
+        reports.forEach((server, report) -> {
+            if (spec.placement().allows(server)) {
+                var problems = new ArrayList<>(report.problems());
+                view.server(server).flatMap(serverView -> memoryShortfall(spec, serverView)).ifPresent(problems::add);
+                obstacles.put(server.value(), List.copyOf(problems));
+            }
+        });
+        return obstacles;
+    }
+
+    private static Optional<String> memoryShortfall(VmSpec spec, ServerView server) {
+        return server.memoryMiB() < spec.memoryMiB()
+                ? Optional.of(
+                        "This server has only %d MiB for VMs, but the VM needs %d MiB."
+                                .formatted(server.memoryMiB(), spec.memoryMiB()))
+                : Optional.empty();
+    }
+}

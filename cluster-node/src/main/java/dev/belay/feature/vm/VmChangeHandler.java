@@ -1,0 +1,205 @@
+package dev.belay.feature.vm;
+
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.fit.DeviceIdentity;
+import dev.belay.decision.vm.life.DiskGrowth;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.http.Responses;
+import dev.belay.http.Problem.Code;
+import dev.belay.http.ProblemException;
+import dev.belay.http.RequestBody;
+import dev.belay.model.CdromSpec;
+import dev.belay.model.ClusterImage;
+import dev.belay.model.FieldError;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.replica.EligibilityReport;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.apache.pekko.http.javadsl.model.HttpEntity;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Gives a VM that exists another specification. What changes is examined as that of a new VM is.
+ */
+record VmChangeHandler(VmCreationHandler creationHandler) {
+    /**
+     * @param hasLevel whether the body names one: otherwise the VM keeps its own
+     */
+    record ChangeRequest(VmSpec spec, boolean hasLevel) {
+        /** The new specification. What the body leaves open stays as it is. */
+        VmSpec applyTo(VmSpec current) {
+            var disks =
+                    spec.disks().stream()
+                            .map(disk ->
+                                    current.disks().stream()
+                                            .filter(_ -> disk.format().isEmpty())
+                                            .filter(oldDisk -> oldDisk.name().equals(disk.name()))
+                                            .filter(oldDisk -> oldDisk.path().equals(disk.path()))
+                                            .findFirst()
+                                            .map(oldDisk -> disk.withFormat(oldDisk.format()))
+                                            .orElse(disk))
+                            .toList();
+            return spec.withDisks(disks)
+                    .withAdopted(current.adopted())
+                    .withDefaultVapicOf(current)
+                    .withDefaultNetworkRefresh(current.cloudNetwork().refreshNetwork())
+                    .withScreen(
+                            spec.screen()
+                                    .filter(hasScreen -> hasScreen != current.hasScreen())
+                                    .or(current::screen))
+                    .atLevel(hasLevel ? spec.level() : current.level());
+        }
+    }
+
+    static ChangeRequest read(HttpRequest request) {
+        var body = (HttpEntity.Strict) request.entity();
+        var parsed = SpecBody.parse(body);
+        if (parsed.specs().size() != 1) {
+            throw new ProblemException(
+                    Code.MALFORMED_BODY,
+                    "Only one VM can be changed at a time, but the request contains %d. Nothing was changed."
+                            .formatted(parsed.specs().size()),
+                    "Use a separate file for each VM.");
+        }
+        return new ChangeRequest(parsed.specs().getFirst(), SpecBody.hasField(body, "level"));
+    }
+
+    static ChangeRequest read(VmName vm, HttpRequest request) {
+        var change = read(request);
+        if (!change.spec().name().equals(vm)) {
+            throw RequestBody.invalid(
+                    Code.INVALID_SPEC,
+                    List.of(
+                            new FieldError(
+                                    "name",
+                                    "must match '%s' in the request path, but got '%s'; VMs cannot be renamed"
+                                            .formatted(vm, change.spec().name()))));
+        }
+        return change;
+    }
+
+    HttpResponse apply(Present vm, VmSpec requested) {
+        return creationHandler.pins()
+                .withPinned(
+                        List.of(withoutUnneededImages(vm.vm(), requested)),
+                        () -> change(vm, requested));
+    }
+
+    private HttpResponse change(Present vm, VmSpec requested) {
+        var current = vm.vm().spec();
+        var desired = new HardwareResolver(creationHandler.reader()).forChange(requested, current);
+        if (!desired.after().equals(current.after())) {
+            creationHandler.refuseCircularStartOrder(desired, List.of());
+        }
+        var warnings = new ArrayList<>(DeviceIdentity.warnings(requested, desired, current));
+        var validated = validateIfNeeded(vm.vm(), desired);
+        requireIsos(vm, validated.spec());
+        if (RunRights.current(vm).isPresent() && DiskGrowth.isGrowth(current, validated.spec())) {
+            new DiskPreflight(creationHandler)
+                    .checkResize(vm.vm(), withoutUnneededImages(vm.vm(), validated.spec()));
+        }
+        warnings.addAll(validated.warnings());
+        var withAllWarnings =
+                ReplacedDisks.withReusedNameWarnings(
+                        vm.vm(), new VmCreationHandler.ValidatedSpec(validated.spec(), warnings));
+        var state =
+                creationHandler.sender()
+                        .send(current.name(), new VmInput.ChangeSpec(withAllWarnings.spec(), Optional.of(current)));
+        return Responses.json(
+                202,
+                VmView.of(current.name(), state, creationHandler.reader().view())
+                        .withWarnings(withAllWarnings.warnings()));
+    }
+
+    /** A medium is put in at once, so the server that runs the VM has to have it. */
+    private void requireIsos(Present vm, VmSpec spec) {
+        var newIsos =
+                spec.cdroms().stream()
+                        .filter(drive -> !vm.vm().spec().cdroms().contains(drive))
+                        .flatMap(drive -> drive.image().stream())
+                        .toList();
+        var server = RunRights.current(vm).map(RunRight::server);
+        if (!newIsos.isEmpty() && server.isPresent()) {
+            refuseMissingIsos(server.get(), newIsos, creationHandler.queries().checkEligibility(spec).get(server.get()));
+        }
+    }
+
+    private static void refuseMissingIsos(
+            ServerName server, List<String> isos, @Nullable EligibilityReport report) {
+        var isoProblems =
+                report == null
+                        ? List.<String>of()
+                        : report.problems().stream()
+                                .filter(problem ->
+                                        isos.stream()
+                                                .map(ClusterImage::displayName)
+                                                .anyMatch(problem::contains))
+                                .toList();
+        if (!isoProblems.isEmpty()) {
+            throw new ProblemException(
+                    Code.NO_SERVER_FITS,
+                    "Cannot insert the ISO on server %s, where the VM is running. %s Nothing was changed."
+                            .formatted(server, String.join(" ", isoProblems)),
+                    "Copy the ISO to the same path on each server, or add it as a cluster image: belay image add <file>");
+        }
+    }
+
+    /** The VM as it is, but without the media that are taken out: no server needs those. */
+    private static VmSpec withoutEjectedIsos(VmSpec current, VmSpec desired) {
+        return current.withCdroms(
+                current.cdroms().stream()
+                        .map(drive -> {
+                            var emptyDrive = new CdromSpec(drive.name(), Optional.empty());
+                            return desired.cdroms().contains(emptyDrive) ? emptyDrive : drive;
+                        })
+                        .toList());
+    }
+
+    /**
+     * Examines the new specification, unless only such things change as no server has to be able to
+     * do. So a VM that nobody could create any more can still change those.
+     */
+    private VmCreationHandler.ValidatedSpec validateIfNeeded(Vm vm, VmSpec desired) {
+        var current = vm.spec();
+        boolean hasSameRequirements =
+                withoutEjectedIsos(current, desired)
+                        .equals(
+                                desired.withManagementSettingsOf(current)
+                                        .withLatencyBudgetMillis(current.latencyBudgetMillis())
+                                        .withShutdown(current.shutdown()));
+        if (hasSameRequirements) {
+            return new VmCreationHandler.ValidatedSpec(desired, creationHandler.unknownPredecessorWarnings(desired, List.of()));
+        }
+        var validated = creationHandler.validate(desired, withoutUnneededImages(vm, desired), List.of());
+        creationHandler.checkDiskSizes(validated.spec());
+        return validated;
+    }
+
+    /**
+     * Leaves out the images that the VM has and no longer needs, so that it can be changed when
+     * they are gone.
+     */
+    private static VmSpec withoutUnneededImages(Vm vm, VmSpec desired) {
+        var initializedDisks = new ArrayList<>(vm.spec().disks());
+        initializedDisks.removeAll(vm.diskHistory().withoutUnneededImages(vm.spec()).disks());
+        return desired.withDisks(
+                desired.disks().stream()
+                        .map(disk ->
+                                initializedDisks.stream()
+                                                .anyMatch(oldDisk ->
+                                                        disk.sizeMiB() >= oldDisk.sizeMiB()
+                                                                && oldDisk.withSizeMiB(disk.sizeMiB())
+                                                                        .equals(disk))
+                                        ? disk.withoutPath()
+                                        : disk)
+                        .toList());
+    }
+}

@@ -1,0 +1,487 @@
+package dev.belay.feature.vm;
+
+import dev.belay.http.Handlers;
+import java.util.stream.IntStream;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.fit.ResourceConflicts;
+import dev.belay.decision.vm.fit.ResourceConflicts.VmResources;
+import dev.belay.decision.vm.fit.StartOrder;
+import dev.belay.decision.vm.life.VmLevels;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.http.Responses;
+import dev.belay.http.Caller;
+import dev.belay.http.ReplyAwaiter;
+import dev.belay.http.ExceptionMapper;
+import dev.belay.http.Problem.Code;
+import dev.belay.http.ProblemException;
+import dev.belay.http.QueryParameters;
+import dev.belay.http.RequestBody;
+import dev.belay.model.FieldError;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.os.Failures;
+import dev.belay.replica.EligibilityReport;
+import dev.belay.spec.CloudInitReader;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.apache.pekko.http.javadsl.model.HttpEntity;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+import org.apache.pekko.http.javadsl.model.Uri;
+import org.apache.pekko.http.javadsl.model.headers.Location;
+
+/**
+ * Makes one VM, or several: then all or none, and none starts before all are there.
+ *
+ * @param maxVms how many VMs there may be; somebody who asks two nodes at the same time may get some
+ *     more
+ */
+record VmCreationHandler(
+        ClusterReader reader,
+        EntityRequests entities,
+        VmQueries queries,
+        ReplyAwaiter replyAwaiter,
+        PlacementValidator placementValidator,
+        int maxVms,
+        RequestSender sender,
+        Caller caller) {
+    /** The cluster's first version whose nodes know of screens. */
+    private static final int SCREEN_MIN_CLUSTER_VERSION = 2;
+
+    private static final int CLOUD_NETWORK_MIN_CLUSTER_VERSION = 3;
+
+    private static final int VAPIC_MIN_CLUSTER_VERSION = 3;
+
+    /** Carries a wish to a VM's entity. */
+    interface RequestSender {
+        VmState send(VmName vm, VmInput.Request request);
+    }
+
+    /** What will be done for one specification. */
+    sealed interface Plan {}
+
+    record ValidatedSpec(VmSpec spec, List<String> warnings) implements Plan {}
+
+    /** The VM is there already, as described. */
+    record AlreadyExists(Present vm) implements Plan {}
+
+    HttpResponse create(HttpRequest request) {
+        var query = QueryParameters.of(request, "start", "ifMissing", "dryRun", DiskReuse.DISKS_PARAMETER, DiskReuse.SOURCE_VM_PARAMETER);
+        var diskReuse = DiskReuse.of(query);
+        boolean start = query.flag("start", true);
+        boolean ifMissing = query.flag("ifMissing", false);
+        var body =
+                resolveImages(
+                        diskReuse.withCloudInitIdentity(
+                                SpecBody.parseForCreation(
+                                        (HttpEntity.Strict) request.entity(),
+                                        new HardwareResolver(reader))));
+        var accessibleVms = caller.accessibleVms(reader);
+        body.specs().forEach(spec -> caller.requirePermitted(spec, Optional.empty(), accessibleVms));
+        diskReuse.sourceVm().ifPresent(caller::requireAccess);
+        enforceVmLimit(body.specs());
+        if (query.flag("dryRun", false)) {
+            if (reader.nodes().stream()
+                    .noneMatch(node -> node.role().equals("server") && node.reachable())) {
+                throw new ProblemException(ExceptionMapper.notResponding(new TimeoutException()));
+            }
+            Handlers.mapInParallel(
+                    body.specs(),
+                    spec ->
+                            prefixErrorWithVmName(
+                                    spec,
+                                    body,
+                                    () -> validate(withDefaultHardware(spec), body.specs())));
+            return HttpResponse.create().withStatus(204);
+        }
+        return pins().withPinned(body.specs(), () -> create(body, diskReuse, start, ifMissing));
+    }
+
+    BackupPins pins() {
+        return new BackupPins(reader, entities, replyAwaiter);
+    }
+
+    private HttpResponse create(
+            SpecBody.Specs body, DiskReuse diskReuse, boolean start, boolean ifMissing) {
+        if (body.isBatch() && diskReuse.sourceVm().isPresent()) {
+            throw new ProblemException(
+                    Code.INVALID_PARAMETER,
+                    "Only one VM can reuse the disks of '%s', but the request lists %d. Nothing was changed."
+                            .formatted(diskReuse.sourceVm().get(), body.specs().size()),
+                    "Create that VM in a separate request.");
+        }
+        var plans =
+                Handlers.mapInParallel(
+                        body.specs(),
+                        spec -> prefixErrorWithVmName(spec, body, () -> plan(spec, body.specs(), ifMissing)));
+        return body.isBatch()
+                ? Responses.json(201, createBatch(plans, start, diskReuse))
+                : createSingle(body.specs().getFirst(), plans.getFirst(), start, ifMissing, diskReuse);
+    }
+
+    /** Checks VMs that another feature describes. */
+    List<Plan> planAll(List<VmSpec> requested) {
+        enforceVmLimit(requested);
+        var specs = new SpecBody.Specs(requested, requested.size() > 1);
+        return SequentialChecks.runAll(
+                requested, spec -> prefixErrorWithVmName(spec, specs, () -> plan(spec, requested, false)));
+    }
+
+    List<VmView> createStopped(List<VmSpec> requested) {
+        var noReuse = DiskReuse.of(new QueryParameters(Map.of()));
+        var plans = planAll(requested);
+        return createBatch(plans, false, noReuse);
+    }
+
+    private SpecBody.Specs resolveImages(SpecBody.Specs requested) {
+        var imageResolver = ImageResolver.of(reader);
+        return new SpecBody.Specs(
+                requested.specs().stream().map(spec -> imageResolver.resolve(spec, findSpec(spec.name()))).toList(),
+                requested.isBatch());
+    }
+
+    private Optional<VmSpec> findSpec(VmName name) {
+        return reader.vms().stream()
+                .map(vm -> vm.vm().spec())
+                .filter(spec -> spec.name().equals(name))
+                .findFirst();
+    }
+
+    void enforceVmLimit(List<VmSpec> requested) {
+        var existingVms = reader.vms();
+        if (existingVms.size() + requested.size() <= maxVms) {
+            return;
+        }
+        var names = existingVms.stream().map(vm -> vm.vm().spec().name()).collect(Collectors.toSet());
+        if (names.size() + requested.stream().filter(vm -> !names.contains(vm.name())).count()
+                > maxVms) {
+            throw new ProblemException(
+                    Code.TOO_MANY_VMS,
+                    "The cluster is limited to %d VMs, including stopped ones, and already has %d.%s"
+                            .formatted(maxVms, names.size(), VmResource.NOTHING_CHANGED),
+                    "Delete unused VMs (belay vm delete), or set up another cluster.");
+        }
+    }
+
+    /** In a request for several VMs, puts the VM's name before the problem. */
+    private static <T> T prefixErrorWithVmName(VmSpec spec, SpecBody.Specs body, Supplier<T> work) {
+        try {
+            return work.get();
+        } catch (ProblemException e) {
+            throw body.isBatch()
+                    ? new ProblemException(e.problem().wrapDetail("VM '%s': ".formatted(spec.name()), ""))
+                    : e;
+        }
+    }
+
+    private Plan plan(VmSpec spec, List<VmSpec> batch, boolean ifMissing) {
+        var existing = findExisting(spec);
+        return existing.isPresent()
+                ? planForExisting(existing.get(), spec, ifMissing)
+                : validate(withDefaultHardware(spec), batch);
+    }
+
+    /** A new VM has a screen, unless its user wants none or a node is too old to know of any. */
+    private VmSpec withDefaultHardware(VmSpec spec) {
+        boolean supportsScreens = reader.version() >= SCREEN_MIN_CLUSTER_VERSION;
+        return new HardwareResolver(reader)
+                .forNewVm(spec)
+                .withScreen(spec.screen().or(() -> Optional.of(true).filter(_ -> supportsScreens)))
+                .withVapic(
+                        spec.vapic()
+                                .or(() ->
+                                        Optional.of(false)
+                                                .filter(_ -> reader.version() >= VAPIC_MIN_CLUSTER_VERSION)))
+                .withDefaultNetworkRefresh(
+                        Optional.of(true).filter(_ -> reader.version() >= CLOUD_NETWORK_MIN_CLUSTER_VERSION));
+    }
+
+    /**
+     * The VM of this name, if there is one. Its entity is asked only if this node has heard of it.
+     */
+    private Optional<Present> findExisting(VmSpec spec) {
+        return reader.vms().stream().noneMatch(vm -> vm.vm().spec().name().equals(spec.name()))
+                ? Optional.empty()
+                : lookUp(spec.name());
+    }
+
+    /**
+     * The state of an earlier VM, only if its entity told it: whoever knows less may not know that
+     * the VM exists.
+     */
+    VmState requireCurrentState(VmName name) {
+        var lookup = replyAwaiter.awaitOrNotResponding(entities.lookUp(name));
+        if (!lookup.current()) {
+            throw new ProblemException(ExceptionMapper.notResponding(new TimeoutException()));
+        }
+        return lookup.state();
+    }
+
+    private Optional<Present> lookUp(VmName name) {
+        var lookup = replyAwaiter.awaitOrNotResponding(entities.lookUp(name));
+        return lookup.state() instanceof Present vm ? Optional.of(vm) : Optional.empty();
+    }
+
+    private static Plan planForExisting(Present existing, VmSpec spec, boolean ifMissing) {
+        var problem = NameTakenProblem.of(existing.vm(), spec);
+        if (ifMissing && Boolean.TRUE.equals(problem.extensions().get("asDescribed"))) {
+            return new AlreadyExists(existing);
+        }
+        throw new ProblemException(problem);
+    }
+
+    /** Throws what speaks against the VM, and settles what its specification leaves open. */
+    ValidatedSpec validate(VmSpec spec, List<VmSpec> batch) {
+        return validate(spec, spec, batch);
+    }
+
+    /**
+     * Examines a VM of which servers need only a part.
+     *
+     * @param specForServers the same VM without the images that it no longer reads
+     */
+    ValidatedSpec validate(VmSpec spec, VmSpec specForServers, List<VmSpec> batch) {
+        refuseConflicts(spec, batch);
+        new HardwareResolver(reader).requireSupported(spec);
+        var reports = queries.checkEligibility(specForServers);
+        placementValidator.requireEligibleServer(spec, reports);
+        return new ValidatedSpec(DiskFormatResolver.resolve(spec, reports), warnings(spec, batch, reports));
+    }
+
+    void refuseConflicts(VmSpec spec, List<VmSpec> batch) {
+        placementValidator.refuseUnknownServers(spec);
+        requireSupportedLevel(spec);
+        refuseCircularStartOrder(spec, batch);
+        var errors =
+                ResourceConflicts.validate(
+                        spec,
+                        Stream.concat(
+                                        reader.vms().stream().map(VmResources::of),
+                                        batch.stream().map(VmResources::of))
+                                .toList(),
+                        caller::describeVm);
+        if (!errors.isEmpty()) {
+            throw RequestBody.invalid(Code.INVALID_SPEC, errors);
+        }
+    }
+
+    void refuseCircularStartOrder(VmSpec spec, List<VmSpec> batch) {
+        var otherSpecs =
+                Stream.concat(reader.vms().stream().map(vm -> vm.vm().spec()), batch.stream());
+        StartOrder.findCycle(spec, otherSpecs)
+                .ifPresent(cycle -> {
+                    var names =
+                            cycle.stream()
+                                    .map(caller::describeVm)
+                                    .collect(Collectors.joining(" after "));
+                    throw RequestBody.invalid(
+                            Code.INVALID_SPEC,
+                            List.of(
+                                    new FieldError(
+                                            "after",
+                                            "the start order would be circular: %s. Remove one of these"
+                                                    .formatted(names))));
+                });
+    }
+
+    /** A start order may name a VM that is created later, but a typo is more likely. */
+    List<String> unknownPredecessorWarnings(VmSpec spec, List<VmSpec> batch) {
+        return spec.after().stream()
+                .filter(caller::canAccess)
+                .filter(name ->
+                        findSpec(name).isEmpty()
+                                && batch.stream().noneMatch(other -> other.name().equals(name)))
+                .map("There is no VM named '%s', so the start order ignores it for now."::formatted)
+                .toList();
+    }
+
+    private List<String> warnings(
+            VmSpec spec, List<VmSpec> batch, Map<ServerName, EligibilityReport> reports) {
+        var otherSpecs = reader.vms().stream().map(other -> other.vm().spec());
+        return Stream.of(
+                        AddressConflicts.warnings(
+                                spec, Stream.concat(otherSpecs, batch.stream()), caller),
+                        ResourceConflicts.warnings(spec, reader.vms()),
+                        CloudInitReader.warnings(spec),
+                        new HardwareResolver(reader).commonCpuFlags(spec).warning().stream().toList(),
+                        unknownPredecessorWarnings(spec, batch),
+                        PlacementValidator.warnings(spec, reports))
+                .flatMap(List::stream)
+                .toList();
+    }
+
+    /**
+     * Refuses a VM that no server could run at its level. That is said once, and not for each
+     * server.
+     */
+    private static void requireSupportedLevel(VmSpec spec) {
+        VmLevels.unsupportedReason(spec)
+                .ifPresent(reason -> {
+                    throw new ProblemException(
+                            VmResource.unsupported(ReplyAwaiter.asSentence(reason) + VmResource.NOTHING_CHANGED));
+                });
+    }
+
+    // --- One -----------------------------------------------------------------------------------
+
+    private HttpResponse createSingle(
+            VmSpec requested, Plan plan, boolean start, boolean ifMissing, DiskReuse diskReuse) {
+        try {
+            var view = execute(plan, start, diskReuse);
+            return plan instanceof AlreadyExists
+                    ? Responses.json(200, view)
+                    : Responses.json(
+                            201, view, Location.create(Uri.create("/api/v1/vms/" + view.name())));
+        } catch (ProblemException e) {
+            if (e.problem().code() != Code.NAME_TAKEN) {
+                throw e;
+            }
+            // The name was taken meanwhile, by another client or an earlier try of this request.
+            var existing = lookUp(requested.name()).orElseThrow(() -> e);
+            return Responses.json(200, execute(planForExisting(existing, requested, ifMissing), false, diskReuse));
+        }
+    }
+
+    private VmView execute(Plan plan, boolean start, DiskReuse diskReuse) {
+        return switch (plan) {
+            case ValidatedSpec validated -> createVm(validated, start, diskReuse);
+            case AlreadyExists(var vm) -> view(vm);
+        };
+    }
+
+    private VmView createVm(ValidatedSpec validated, boolean start, DiskReuse diskReuse) {
+        var command = buildCreateCommand(validated.spec(), start, diskReuse);
+        var state = sender.send(validated.spec().name(), command);
+        return view(validated, state);
+    }
+
+    private VmInput.Request buildCreateCommand(VmSpec spec, boolean start, DiskReuse diskReuse) {
+        if (!diskReuse.requested()) {
+            return new VmInput.Create(spec, start);
+        }
+        var sourceVm = diskReuse.sourceVm().orElse(spec.name());
+        var pendingFiles = Handlers.start(queries::diskFiles);
+        var state = requireCurrentState(sourceVm);
+        var files = Handlers.await(pendingFiles);
+        var available = DiskReuse.findAvailable(sourceVm, state, files);
+        DroppedImageCheck.refuseShrinking(spec, sourceVm, diskReuse.select(available.orphanedDisks()), files);
+        return diskReuse.createCommand(spec, start, available);
+    }
+
+    /** Fails if a disk that exists would get a smaller size in place of its image. */
+    void checkDiskSizes(VmSpec desired) {
+        var existing = lookUp(desired.name());
+        var existingDisks = existing.map(vm -> DroppedImageCheck.reusableDisks(vm.vm())).orElse(List.of());
+        if (DroppedImageCheck.dropsAnyImage(desired, existingDisks)) {
+            DroppedImageCheck.refuseShrinking(desired, desired.name(), existingDisks, queries.diskFiles());
+        }
+    }
+
+    /**
+     * The new VM, with a warning about old disks that it did not go on with, if they are still
+     * there.
+     */
+    private VmView view(ValidatedSpec validated, VmState state) {
+        var view = VmView.of(validated.spec().name(), state, reader.view());
+        boolean hasOrphanedDisks = state instanceof Present vm && !vm.vm().diskHistory().orphanedDisks().isEmpty();
+        var diskWarnings =
+                hasOrphanedDisks
+                        ? DiskReuse.unusedDisksWarning(state, queries.diskFiles()).stream()
+                        : Stream.<String>empty();
+        return view.withWarnings(Stream.concat(diskWarnings, validated.warnings().stream()).toList());
+    }
+
+    private VmView view(Present vm) {
+        return VmView.of(vm, reader.view(), Optional.empty(), Optional.of(true));
+    }
+
+    // --- Several -------------------------------------------------------------------------------
+
+    private List<VmView> createBatch(List<Plan> plans, boolean start, DiskReuse diskReuse) {
+        var creations = Handlers.runAll(plans, plan -> execute(plan, false, diskReuse));
+        try {
+            creations.forEach(Handlers::await);
+        } catch (RuntimeException e) {
+            throw rollBack(plans, creations, e);
+        }
+        // One at a time: each placement sees the previous one, so the VMs spread over the servers.
+        return plans.stream().map(plan -> startIfRequested(plan, start)).toList();
+    }
+
+    private VmView startIfRequested(Plan plan, boolean start) {
+        return switch (plan) {
+            case AlreadyExists(var vm) -> view(vm);
+            case ValidatedSpec validated ->
+                    view(
+                            validated,
+                            start
+                                    ? sender.send(validated.spec().name(), new VmInput.Start())
+                                    : Handlers.await(entities.lookUp(validated.spec().name())).state());
+        };
+    }
+
+    /**
+     * Deletes what this request has made for certain, if not all of it succeeded. Where the outcome
+     * is unknown, the VM may be somebody else's of the same name: that one is only told of.
+     */
+    private RuntimeException rollBack(
+            List<Plan> plans, List<CompletableFuture<VmView>> creations, RuntimeException failure) {
+        var createdVms = new ArrayList<VmName>();
+        var uncertainVms = new ArrayList<String>();
+        for (int i = 0; i < plans.size(); i++) {
+            if (plans.get(i) instanceof ValidatedSpec(var spec, _)) {
+                if (!creations.get(i).isCompletedExceptionally()) {
+                    createdVms.add(spec.name());
+                } else if (isOutcomeUnknown(creations.get(i).exceptionNow())) {
+                    uncertainVms.add(spec.name().value());
+                }
+            }
+        }
+        var deletions =
+                Handlers.runAll(createdVms, name -> sender.send(name, new VmInput.Delete(true)));
+        var undeletedVms =
+                IntStream.range(0, createdVms.size())
+                        .filter(i -> deletions.get(i).isCompletedExceptionally())
+                        .mapToObj(i -> createdVms.get(i).value())
+                        .toList();
+        return failure instanceof ProblemException e
+                ? new ProblemException(e.problem().wrapDetail("", describeRollback(undeletedVms, uncertainVms)))
+                : failure;
+    }
+
+    /**
+     * @param uncertainVms VMs that this request may have made, or somebody else
+     */
+    private static String describeRollback(List<String> undeletedVms, List<String> uncertainVms) {
+        if (undeletedVms.isEmpty() && uncertainVms.isEmpty()) {
+            return " The rest of the request was rolled back.";
+        }
+        var message =
+                undeletedVms.isEmpty()
+                        ? ""
+                        : " These VMs from the request may still exist (stopped): %s."
+                                .formatted(String.join(", ", undeletedVms));
+        return uncertainVms.isEmpty()
+                ? message
+                : message
+                        + " This request may or may not have created %s; check before deleting."
+                                .formatted(String.join(", ", uncertainVms));
+    }
+
+    /** Whether a VM may have been made although its creation failed. */
+    static boolean isOutcomeUnknown(Throwable failure) {
+        return !(Failures.unwrap(failure) instanceof ProblemException e)
+                || e.problem().code() == Code.OUTCOME_UNKNOWN;
+    }
+}

@@ -1,0 +1,31 @@
+package dev.belay.foreign;
+
+import dev.belay.model.GuestOs;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/** Recognizes Windows and Linux in the labels that hypervisors give to guests. */
+final class GuestOsDetector {
+    private static final Pattern WINDOWS =
+            Pattern.compile("^win|windows|^longhorn|microsoft\\.com/win");
+    private static final Pattern LINUX =
+            Pattern.compile(
+                    "linux|rhel|red ?hat|centos|fedora|rocky|alma|debian|ubuntu|suse|sles|photon"
+                            + "|coreos|flatcar|alpine|gentoo|mandr|asianux|nixos|^oracle(?!.*solaris)");
+
+    private GuestOsDetector() {}
+
+    /** Returns the system of the first label that names one. */
+    static Optional<GuestOs> fromLabels(String... labels) {
+        for (var label : labels) {
+            var keyword = DescriptionValues.toKeyword(label);
+            if (WINDOWS.matcher(keyword).find()) {
+                return Optional.of(GuestOs.WINDOWS);
+            }
+            if (LINUX.matcher(keyword).find()) {
+                return Optional.of(GuestOs.LINUX);
+            }
+        }
+        return Optional.empty();
+    }
+}

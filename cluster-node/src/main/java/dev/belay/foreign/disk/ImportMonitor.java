@@ -1,0 +1,119 @@
+package dev.belay.foreign.disk;
+
+import dev.belay.foreign.ImportException;
+import dev.belay.os.TimeMark;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
+
+/** Stops an import's copying when it fails or stalls, when space runs out, or on request. */
+public final class ImportMonitor {
+    /** The cluster log may be on the same disk, and so are running guests. */
+    private static final long RESERVED_BYTES = 1L << 30;
+
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
+    private static final Duration THREAD_EXIT_TIMEOUT = Duration.ofSeconds(5);
+
+    private final Path directory;
+    private final ToLongFunction<Path> freeSpace;
+    private volatile TimeMark lastProgress = TimeMark.now();
+    private final CompletableFuture<RuntimeException> failure = new CompletableFuture<>();
+
+    /** Creates a monitor for an import that writes to {@code directory}. */
+    public ImportMonitor(Path directory, ToLongFunction<Path> freeSpace) {
+        this.directory = directory;
+        this.freeSpace = freeSpace;
+    }
+
+    /** Keeps the first reason. May be called from any thread. */
+    public void abort(ImportException reason) {
+        failure.complete(reason);
+    }
+
+    /** Throws the reason, if the import was aborted. Each call counts as progress. */
+    public void check() {
+        lastProgress = TimeMark.now();
+        if (failure.isDone()) {
+            throw failure.join();
+        }
+    }
+
+    /** Aborts unless this many more bytes fit. A compressed disk may expand without limit. */
+    void requireSpace(long bytes) {
+        long freeBytes = freeSpace.applyAsLong(directory);
+        if (freeBytes - RESERVED_BYTES < bytes) {
+            abort(
+                    new ImportException(
+                            "The disks %s, but %s has only %d MiB free, of which %d MiB are reserved."
+                                    .formatted(
+                                            bytes == 0
+                                                    ? "are not completely unpacked"
+                                                    : "need %d MiB".formatted(bytes >> 20),
+                                            VmExport.parent(directory),
+                                            freeBytes >> 20,
+                                            RESERVED_BYTES >> 20),
+                            "Free up space, or import on another server."));
+        }
+    }
+
+    /** Blocking work that calls {@link #check} after each block. */
+    interface Task {
+        void run() throws IOException;
+    }
+
+    /**
+     * Runs each piece of work on its own thread. A read from a dead share may never return, and
+     * must not keep the caller's place in the queue.
+     */
+    void supervise(Duration stallTimeout, Task... tasks) {
+        check();
+        var threads =
+                Stream.of(tasks)
+                        .map(task ->
+                                Thread.ofPlatform()
+                                        .daemon()
+                                        .name("import-copy")
+                                        .start(() -> run(task)))
+                        .toList();
+        try {
+            for (var thread : threads) {
+                while (!failure.isDone() && !thread.join(POLL_INTERVAL)) {
+                    requireSpace(0);
+                    if (lastProgress.isOlderThan(stallTimeout)) {
+                        abort(
+                                new ImportException(
+                                        "The import made no progress for %d minutes."
+                                                .formatted(stallTimeout.toMinutes()),
+                                        "Check that the storage is responding."));
+                    }
+                }
+            }
+            for (var thread : threads) {
+                thread.interrupt();
+                var _ = thread.join(THREAD_EXIT_TIMEOUT);
+            }
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            abort(new ImportException("The import was interrupted.", "Start it again."));
+        }
+        check();
+    }
+
+    private void run(Task task) {
+        try {
+            task.run();
+        } catch (IOException e) {
+            failure.complete(new UncheckedIOException(e));
+        } catch (RuntimeException e) {
+            failure.complete(e);
+        } catch (Error e) {
+            // Otherwise a partial copy would count as complete.
+            failure.complete(new IllegalStateException(e));
+            throw e;
+        }
+    }
+}

@@ -1,0 +1,153 @@
+package dev.belay.foreign.disk;
+
+import dev.belay.config.NodeSettings;
+import dev.belay.foreign.ImportOptions;
+import dev.belay.http.Problem;
+import dev.belay.http.ProblemException;
+import dev.belay.job.ProgressStream;
+import dev.belay.model.ServerName;
+import dev.belay.os.Directories;
+import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.qemu.disk.ImportedDisks;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.network.Taps;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The directories of this server's imports, from their creation until no VM needs them. */
+public final class ImportStagingArea {
+    private static final Logger log = LoggerFactory.getLogger(ImportStagingArea.class);
+
+    /** Includes the imports that wait in the queue. */
+    private static final int MAX_CONCURRENT_IMPORTS = 16;
+
+    /** A VM whose creation timed out may still appear. */
+    public static final Duration CLEANUP_GRACE_PERIOD = Duration.ofMinutes(1);
+
+    private final QemuSettings settings;
+    private final BulkQueue bulkQueue;
+    private final Path root;
+    private final ToLongFunction<Path> freeSpace;
+    private final Set<Path> activeDirectories = new HashSet<>();
+
+    /** Only the sweeping thread uses this. */
+    private final Map<Path, Long> unneededSince = new HashMap<>();
+
+    public ImportStagingArea(NodeSettings nodeSettings, BulkQueue bulkQueue) {
+        this(nodeSettings.qemu(), bulkQueue, directory -> directory.toFile().getUsableSpace());
+    }
+
+    public ImportStagingArea(QemuSettings settings, BulkQueue bulkQueue, ToLongFunction<Path> freeSpace) {
+        this.bulkQueue = bulkQueue;
+        this.settings = settings;
+        this.root = ImportedDisks.of(settings).root();
+        this.freeSpace = freeSpace;
+    }
+
+    public QemuSettings settings() {
+        return settings;
+    }
+
+    public BulkQueue bulkQueue() {
+        return bulkQueue;
+    }
+
+    public ServerName server() {
+        return new ServerName(settings.serverName());
+    }
+
+    /**
+     * Reads a source on this server. Blocks.
+     *
+     * @param diskOverrides paths of disks by their IDs; an empty ID stands for the only disk
+     */
+    public ImportPlan readPlan(Path path, ImportOptions options, Map<String, Path> diskOverrides)
+            throws IOException {
+
+        return ImportPlan.of(settings, path, options, diskOverrides, Set.copyOf(Taps.bridgesForVms()));
+    }
+
+    public ImportMonitor createMonitor(Path directory) {
+        return new ImportMonitor(directory, freeSpace);
+    }
+
+    /** Waits for the import's turn on this server, and then copies its disks. */
+    public void copy(ImportPlan plan, Path directory, ImportMonitor monitor, ProgressStream listener)
+            throws IOException {
+        try (var _ =
+                bulkQueue.enter(
+                        BulkQueue.Urgency.BACKGROUND,
+                        plan.vms().getFirst().spec().priority(),
+                        "imports",
+                        runningJobs -> {
+                            monitor.check();
+                            listener.reportWaiting(runningJobs);
+                        })) {
+            listener.reportPercent(0);
+            plan.copy(directory, monitor, listener);
+        }
+    }
+
+    /** Reserves a directory, which does not exist yet. */
+    public synchronized Path reserveDirectory() {
+        if (activeDirectories.size() >= MAX_CONCURRENT_IMPORTS) {
+            throw new ProblemException(
+                    Problem.Code.CONFLICT,
+                    "Server %s already has %d running or queued imports. Nothing was changed."
+                            .formatted(settings.serverName(), MAX_CONCURRENT_IMPORTS),
+                    "Try again when one has finished.");
+        }
+        var directory = root.resolve(UUID.randomUUID().toString());
+        activeDirectories.add(directory);
+        return directory;
+    }
+
+    public synchronized void releaseDirectory(Path directory) {
+        activeDirectories.remove(directory);
+    }
+
+    private synchronized boolean isActive(Path directory) {
+        return activeDirectories.contains(directory);
+    }
+
+    /**
+     * Deletes what interrupted imports left, and the links of disks that VMs have taken over.
+     *
+     * @param neededFiles the files that VMs still have to start from
+     */
+    public void sweep(Supplier<List<String>> neededFiles, long nowNanos) {
+        if (!Files.isDirectory(root)) {
+            return;
+        }
+        try (var directories =
+                Files.newDirectoryStream(root, "????????-????-????-????-????????????")) {
+            for (var directory : directories) {
+                if (isActive(directory)
+                        || neededFiles.get().stream()
+                                .anyMatch(file -> file.startsWith(directory + "/"))) {
+                    unneededSince.remove(directory);
+                } else if (nowNanos - unneededSince.computeIfAbsent(directory, _ -> nowNanos)
+                        > CLEANUP_GRACE_PERIOD.toNanos()) {
+                    Directories.delete(directory);
+                    unneededSince.remove(directory);
+                    log.info("Removed {}, which no VM needs", directory);
+                }
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}

@@ -1,0 +1,162 @@
+package dev.belay.foreign.disk;
+
+import dev.belay.foreign.ForeignVm;
+import dev.belay.foreign.ImportException;
+import dev.belay.qemu.image.ImageContent;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArraySet;
+
+/** Compares the files found for one VM's disks with its description, and with each other. */
+final class ImportedDiskValidator {
+    private static final long MIB = 1 << 20;
+
+    private final Set<String> warnings = new CopyOnWriteArraySet<>();
+    private final Map<FileSlice, FileUse> uses = new HashMap<>();
+
+    /**
+     * How a disk reaches a file.
+     *
+     * @param parentReference the reference to the parent disk that has the file; empty for the top layer
+     */
+    private record FileUse(String diskId, Optional<String> parentReference) {}
+
+    List<String> warnings() {
+        return List.copyOf(warnings);
+    }
+
+    void warn(String warning) {
+        warnings.add(warning);
+    }
+
+    /** Refuses a file that another disk also reads. Datastores may have files of the same name. */
+    void registerUse(ForeignVm.Disk disk, DiskSource source) {
+        if (source instanceof DiskSource.Image(var chain)) {
+            for (var layer : chain.layers()) {
+                var parent = Optional.of(layer.reference()).filter(_ -> !layer.equals(chain.top()));
+                layer.files().forEach(file -> registerUse(file, new FileUse(disk.id(), parent)));
+            }
+        } else {
+            source.files().forEach(file -> registerUse(file, new FileUse(disk.id(), Optional.empty())));
+        }
+    }
+
+    private void registerUse(FileSlice file, FileUse use) {
+        var earlierUse = uses.putIfAbsent(file, use);
+        if (earlierUse == null) {
+            return;
+        }
+        if (use.parentReference().isEmpty() || !use.parentReference().equals(earlierUse.parentReference())) {
+            throw new ImportException(
+                    "Disks %s and %s both resolve to %s."
+                            .formatted(earlierUse.diskId(), use.diskId(), file.name()),
+                    "Copy each disk's files into a directory of its own without renaming them, and pass it with --disk ID=PATH. A shared disk needs a copy for each use.");
+        }
+        warn(
+                "Disks %s and %s have the same parent, %s. That is correct only if both are clones of it."
+                        .formatted(earlierUse.diskId(), use.diskId(), FileSlice.toDisplayText(use.parentReference().get())));
+    }
+
+    void checkContent(ForeignVm.Disk disk, ImageChain chain) throws IOException {
+        var top = chain.top();
+        boolean isRaw = top.format().equals("raw");
+        if (isRaw && !disk.sizeBytes().equals(Optional.of(top.size()))) {
+            checkForImageHeader(disk, top.file());
+        }
+        long declaredSize = disk.sizeBytes().orElse(top.size());
+        var sizeMessage =
+                "%s has %d MiB, but the description says %d MiB"
+                        .formatted(top.file().name(), top.size() / MIB, declaredSize / MIB);
+        // A raw disk has no header that would show it, and a volume is found only by its name.
+        if ((isRaw || disk.location() instanceof ForeignVm.ProxmoxVolume) && top.size() + MIB < declaredSize) {
+            throw new ImportException(
+                    sizeMessage + ", so it is truncated or is another disk.",
+                    "Copy it again, or correct the size in the description.");
+        }
+        if (Math.abs(top.size() - declaredSize) > MIB) {
+            warn(sizeMessage + ". Check that it is the right disk.");
+        }
+    }
+
+    /** A guest can write any header into its raw disk, so a header never selects the format. */
+    private void checkForImageHeader(ForeignVm.Disk disk, FileSlice file) throws IOException {
+        var content = ImageContent.of(file.head(ImageContent.HEAD_BYTES), file.name());
+        if (content instanceof ImageContent.Unrecognized) {
+            return;
+        }
+        var message =
+                "%s should be a raw disk, but its header says that it is ".formatted(file.name());
+        var remedy = "Give it the extension of its format";
+        if (content instanceof ImageContent.Unsupported(var description, var command)) {
+            message += description + ".";
+            remedy = "Run " + command;
+        } else {
+            message += content instanceof ImageContent.Qcow2 ? "a qcow2 image." : "a VHD image.";
+        }
+        if (Files.isRegularFile(file.file()) && ImageChain.formatFromExtension(file.name()).isEmpty()) {
+            throw new ImportException(
+                    message,
+                    "%s, and pass the result with --disk %s=PATH. If the guest wrote that header, use the extension .raw instead."
+                            .formatted(remedy, disk.id()));
+        }
+        warn(
+                message
+                        + " It is copied as it is, which is correct only if the guest wrote that header.");
+    }
+
+    void warnIfLengthDiffers(ForeignVm.ImageFile declaredFile, List<FileSlice> parts) {
+        long length = parts.stream().mapToLong(FileSlice::length).sum();
+        if (declaredFile.length().orElse(length) != length) {
+            warn(
+                    "The file %s has %d bytes, but the description says %d. Check that it belongs to this export."
+                            .formatted(
+                                    parts.getFirst().name(),
+                                    length,
+                                    declaredFile.length().orElseThrow()));
+        }
+    }
+
+    /**
+     * Checks that a file from {@code --disk} is not an older state or a part of the described disk.
+     *
+     * @param declaredSource empty if the description's own files cannot be read
+     */
+    void checkOverride(ForeignVm.Disk disk, ImageChain override, Optional<DiskSource> declaredSource) {
+        var file = override.top().file();
+        if (declaredSource.orElse(null) instanceof DiskSource.Image image
+                && image.files().contains(file)) {
+            var top = image.chain().top();
+            if (!top.files().contains(file)
+                    || (!top.file().equals(file) && top.extents().size() > 1)) {
+                throw new ImportException(
+                        "%s is only the base or a part of disk %s, so the other data in %s would be left out."
+                                .formatted(file.name(), disk.id(), top.file().name()),
+                        "Remove --disk for this disk.");
+            }
+        } else if (disk.location() instanceof ForeignVm.ImageFile declaredFile
+                && (declaredFile.minParentCount() > 0
+                        || declaredFile.reference().matches("(?i).*(-\\d{6}\\.vmdk|\\.avhdx?)"))
+                && !declaredFile.reference().endsWith(String.valueOf(file.file().getFileName()))) {
+            warn(
+                    "Disk %s was running on the snapshot '%s'. The changes in it are left out, unless %s includes them."
+                            .formatted(disk.id(), FileSlice.toDisplayText(declaredFile.reference()), file.name()));
+        }
+    }
+
+    /** Most formats do not record a sector size, but a GPT is always in the second sector. */
+    void warnIfPartitionedFor4kSectors(ForeignVm.Disk disk, Path raw) throws IOException {
+        var head = new String(FileSlice.of(raw).head(8192), StandardCharsets.ISO_8859_1);
+        if (head.startsWith("EFI PART", 4096) && !head.startsWith("EFI PART", 512)) {
+            warn(
+                    "Disk %s is partitioned for 4 KiB sectors, but Belay's disks have 512 bytes, so the guest will not find its partitions."
+                            .formatted(disk.id()));
+        }
+    }
+}

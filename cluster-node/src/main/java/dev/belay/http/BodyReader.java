@@ -1,0 +1,75 @@
+package dev.belay.http;
+
+import dev.belay.http.Problem.Code;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.apache.pekko.http.javadsl.model.HttpEntities;
+import org.apache.pekko.http.javadsl.model.HttpEntity;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.stream.Materializer;
+import org.apache.pekko.util.ByteString;
+
+/**
+ * Takes a request's body off the wire, whatever the request is, and keeps no more of it than is
+ * allowed.
+ */
+public final class BodyReader {
+    static final int MAX_BODY_BYTES = 64 * 1024;
+
+    /**
+     * So much of a body that is too large is read and thrown away, so that the caller gets an
+     * answer rather than a reset connection.
+     */
+    private static final long MAX_DRAIN_BYTES = 4L * 1024 * 1024;
+
+    private static final Duration READ_TIMEOUT = Duration.ofSeconds(5);
+
+    private BodyReader() {}
+
+    public static CompletionStage<HttpEntity.Strict> read(
+            HttpRequest request, Materializer materializer) {
+        if (request.entity() instanceof HttpEntity.Strict strict) {
+            return CompletableFuture.completedFuture(requireWithinLimit(strict));
+        }
+        return request.entity()
+                .withSizeLimit(MAX_DRAIN_BYTES)
+                .getDataBytes()
+                .runFold(
+                        ByteString.emptyByteString(),
+                        (buffer, chunk) -> buffer.size() > MAX_BODY_BYTES ? buffer : buffer.concat(chunk),
+                        materializer)
+                .toCompletableFuture()
+                .orTimeout(READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .exceptionallyCompose(failure ->
+                        CompletableFuture.failedFuture(
+                                failure instanceof TimeoutException ? timedOut() : failure))
+                .thenApply(bytes ->
+                        requireWithinLimit(HttpEntities.create(request.entity().getContentType(), bytes)));
+    }
+
+    static Problem tooLarge() {
+        return new Problem(
+                Code.BODY_TOO_LARGE,
+                "The request body exceeds the limit of %d bytes. Nothing was changed."
+                        .formatted(MAX_BODY_BYTES),
+                "Send only the VM specification. Refer to images and disks by name or path instead of uploading them.");
+    }
+
+    private static HttpEntity.Strict requireWithinLimit(HttpEntity.Strict body) {
+        if (body.getData().size() > MAX_BODY_BYTES) {
+            throw new ProblemException(tooLarge());
+        }
+        return body;
+    }
+
+    private static ProblemException timedOut() {
+        return new ProblemException(
+                Code.SLOW_BODY,
+                "The request body was not fully received within %d s. Nothing was changed."
+                        .formatted(READ_TIMEOUT.toSeconds()),
+                "Check your connection and try again.");
+    }
+}

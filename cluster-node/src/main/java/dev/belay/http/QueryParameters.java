@@ -1,0 +1,106 @@
+package dev.belay.http;
+
+import dev.belay.http.Problem.Code;
+import dev.belay.input.EnumChoice;
+import dev.belay.input.PlainText;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+
+/**
+ * A request's query parameters. Unknown ones are refused: a misspelt {@code kill} must not stop
+ * gently.
+ */
+public record QueryParameters(Map<String, List<String>> values) {
+    public static QueryParameters of(HttpRequest request, String... allowed) {
+        var values = request.getUri().query().toMultiMap();
+        for (var entry : values.entrySet()) {
+            if (!List.of(allowed).contains(entry.getKey())) {
+                throw invalidParameter(
+                        "Unknown parameter '%s'".formatted(toDisplayText(entry.getKey())),
+                        allowed.length == 0
+                                ? "Remove it; this endpoint takes no parameters."
+                                : "Valid parameters: " + String.join(", ", allowed) + ".");
+            }
+            if (entry.getValue().size() > 1) {
+                throw invalidParameter(
+                        "Parameter '%s' appears %d times"
+                                .formatted(entry.getKey(), entry.getValue().size()),
+                        "Specify it only once.");
+            }
+        }
+        return new QueryParameters(values);
+    }
+
+    public boolean flag(String name, boolean defaultValue) {
+        var value = text(name);
+        return switch (value.orElse(Boolean.toString(defaultValue))) {
+            // "?kill" alone means true, as in "?kill=true".
+            case "true", "" -> true;
+            case "false" -> false;
+            case String other ->
+                    throw invalidParameter(
+                            "Parameter '%s' must be true or false, not '%s'"
+                                    .formatted(name, toDisplayText(other)),
+                            "Use %s=true or %s=false.".formatted(name, name));
+        };
+    }
+
+    /** Reads a parameter that has to be there. */
+    public <E extends Enum<E>> E choice(String name, EnumChoice<E> choice) {
+        var example = "For example: ?%s=%s".formatted(name, choice.example());
+        var value =
+                text(name)
+                        .orElseThrow(() ->
+                                invalidParameter(
+                                        "The query parameter '%s' is missing; expected %s"
+                                                .formatted(name, choice.describeOptions()),
+                                        example));
+        return choice.parse(value)
+                .orElseThrow(() ->
+                        invalidParameter(
+                                "Parameter '%s' must be %s, not '%s'"
+                                        .formatted(name, choice.describeOptions(), toDisplayText(value)),
+                                example));
+    }
+
+    public OptionalLong number(String name, long min, long max) {
+        return text(name)
+                .map(value -> OptionalLong.of(number(name, value, min, max)))
+                .orElse(OptionalLong.empty());
+    }
+
+    public static long number(String name, String value, long min, long max) {
+        try {
+            var number = Long.parseLong(value.strip());
+            if (number >= min && number <= max) {
+                return number;
+            }
+        } catch (NumberFormatException e) {
+            // Refused below, like a number out of range.
+        }
+        var range =
+                max == Long.MAX_VALUE
+                        ? "a whole number of at least " + min
+                        : "a whole number from %d to %d".formatted(min, max);
+        throw invalidParameter(
+                "Parameter '%s' must be %s, not '%s'".formatted(name, range, toDisplayText(value)),
+                "Specify " + range + ".");
+    }
+
+    public Optional<String> text(String name) {
+        return Optional.ofNullable(values.get(name)).map(List::getFirst);
+    }
+
+    private static ProblemException invalidParameter(String detail, String hint) {
+        return new ProblemException(
+                Code.INVALID_PARAMETER, detail + ". Nothing was changed.", hint);
+    }
+
+    public static String toDisplayText(String value) {
+        var sanitized = PlainText.maskControlCharacters(value);
+        return sanitized.length() <= 60 ? sanitized : sanitized.substring(0, 60) + "…";
+    }
+}

@@ -1,0 +1,48 @@
+package dev.belay.http;
+
+import java.time.Duration;
+import java.util.function.LongSupplier;
+
+/**
+ * Limits how many requests a node answers, so that nobody's loop takes its processor from more
+ * important work. Thread-safe.
+ *
+ * <p>A bucket that leaks: each request takes a part of it, and each moment gives some back.
+ */
+public final class RequestRateLimiter {
+    private static final double NANOS_PER_SECOND = Duration.ofSeconds(1).toNanos();
+
+    private final ApiLimits.Rate limit;
+    private final LongSupplier nanoClock;
+    private double availablePermits;
+    private long lastRefillNanos;
+
+    /**
+     * @param nanoClock in nanoseconds; never jumps
+     */
+    public RequestRateLimiter(ApiLimits.Rate limit, LongSupplier nanoClock) {
+        this.limit = limit;
+        this.nanoClock = nanoClock;
+        this.availablePermits = limit.burst();
+        this.lastRefillNanos = nanoClock.getAsLong();
+    }
+
+    public synchronized boolean tryAcquire() {
+        long now = nanoClock.getAsLong();
+        availablePermits = Math.min(limit.burst(), availablePermits + limit.perSecond() * ((now - lastRefillNanos) / NANOS_PER_SECOND));
+        lastRefillNanos = now;
+        if (availablePermits < 1) {
+            return false;
+        }
+        availablePermits--;
+        return true;
+    }
+
+    public Problem tooManyRequests() {
+        return new Problem(
+                Problem.Code.TOO_MANY_REQUESTS,
+                "This node's rate limit of %d requests per second was exceeded. Nothing was changed."
+                        .formatted(limit.perSecond()),
+                "Wait a second, or use another node. To avoid polling, use GET /api/v1/events/stream.");
+    }
+}

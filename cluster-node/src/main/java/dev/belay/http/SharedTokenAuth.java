@@ -1,0 +1,84 @@
+package dev.belay.http;
+
+import dev.belay.decision.access.TokenSession;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.util.Map;
+import java.util.Optional;
+
+/** The one token that a node's configuration names, if it does. */
+public final class SharedTokenAuth {
+    /** The cookie that a page gets for the token, as its event stream cannot send a header. */
+    public static final String SESSION_COOKIE = "belay-session";
+
+    private static final String BEARER_PREFIX = "Bearer ";
+    private static final String ACCOUNTS_FIELD = "accounts";
+
+    private final Optional<SharedToken> token;
+
+    public SharedTokenAuth(Optional<SharedToken> token) {
+        this.token = token;
+    }
+
+    public boolean isDisabled() {
+        return token.isEmpty();
+    }
+
+    /**
+     * Whether a request has the right token. Then no page of another site sent it: browsers never
+     * add a token by themselves.
+     */
+    public boolean matches(Optional<String> authorization) {
+        return bearerToken(authorization).flatMap(presented -> token.filter(configured -> configured.matches(presented))).isPresent();
+    }
+
+    /** The word in this header, whatever it is worth. */
+    public static Optional<String> bearerToken(Optional<String> authorization) {
+        return authorization
+                .filter(header -> header.regionMatches(true, 0, BEARER_PREFIX, 0, BEARER_PREFIX.length()))
+                .map(header -> header.substring(BEARER_PREFIX.length()).strip());
+    }
+
+    /** Returns the signed cookie value for a session; empty if this node has no token. */
+    public Optional<String> signSession(TokenSession session) {
+        return token.map(configured -> session.text() + "." + configured.sign("session " + session.text()));
+    }
+
+    /** Returns the session of a correctly signed cookie. It may be expired or revoked. */
+    public Optional<TokenSession> verifySession(String cookie) {
+        return TokenSession.parse(cookie.split("\\.", 2)[0])
+                .filter(session ->
+                        signSession(session).filter(signed -> constantTimeEquals(signed, cookie)).isPresent());
+    }
+
+    private static boolean constantTimeEquals(String expected, String actual) {
+        return MessageDigest.isEqual(
+                expected.getBytes(StandardCharsets.UTF_8), actual.getBytes(StandardCharsets.UTF_8));
+    }
+
+    /**
+     * @param hasCredentials whether the caller sent something that lets nobody in
+     * @param hasAccounts whether people can log in
+     */
+    public static Problem unauthorized(boolean hasCredentials, boolean hasAccounts) {
+        return hasAccounts
+                ? new Problem(
+                        Problem.Code.UNAUTHORIZED,
+                        "Authentication required: %s. Nothing was changed."
+                                .formatted(
+                                        hasCredentials
+                                                ? "the session or token is invalid or has expired"
+                                                : "you are not logged in and sent no token"),
+                        "Log in with 'belay login <address>'. To use an API token, pass --token-file <file> or send 'Authorization: Bearer <token>'. On the server itself, root needs no credentials.",
+                        Map.of(ACCOUNTS_FIELD, true))
+                : new Problem(
+                        Problem.Code.UNAUTHORIZED,
+                        "This node requires a token, but %s. Nothing was changed."
+                                .formatted(
+                                        hasCredentials
+                                                ? "the one sent is invalid or the session has ended"
+                                                : "none was sent"),
+                        "The token is in the file set by belay.http.token-file on that node. Pass it with --token-file <file>, or send 'Authorization: Bearer <token>'.",
+                        Map.of(ACCOUNTS_FIELD, false));
+    }
+}

@@ -1,0 +1,199 @@
+package dev.belay.http;
+
+import dev.belay.job.ProgressLine;
+import dev.belay.model.ByteCount;
+import dev.belay.model.VmName;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import org.apache.pekko.NotUsed;
+import org.apache.pekko.http.javadsl.model.AttributeKey;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+import org.apache.pekko.stream.KillSwitch;
+import org.apache.pekko.stream.KillSwitches;
+import org.apache.pekko.stream.Materializer;
+import org.apache.pekko.stream.javadsl.Keep;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.apache.pekko.stream.javadsl.Source;
+
+/** The long operations that were started through this node. Thread-safe. */
+public final class TaskRegistry {
+    static final AttributeKey<Materializer> MATERIALIZER =
+            AttributeKey.create("materializer", Materializer.class);
+
+    private static final int MAX_FINISHED_TASKS = 50;
+    private static final int MAX_MESSAGE_LENGTH = 2000;
+
+    public enum State {
+        RUNNING,
+        DONE,
+        FAILED,
+        CANCELED
+    }
+
+    /**
+     * @param operation the ID of the API operation that does such work
+     * @param message its warnings, or why it failed
+     */
+    public record Task(
+            long id,
+            String operation,
+            String title,
+            Optional<VmName> vm,
+            Instant startedAt,
+            State state,
+            int percent,
+            String message,
+            Optional<Long> bytes,
+            Optional<Long> totalBytes,
+            Optional<String> waitingFor) {
+        private Task withProgress(State newState, int newPercent, Optional<String> extraMessage, Optional<ProgressLine> progress) {
+            var byteCount = progress.flatMap(ProgressLine::bytes);
+            var text =
+                    extraMessage.map(extra -> message.isEmpty() ? extra : message + " " + extra).orElse(message);
+            return new Task(
+                    id,
+                    operation,
+                    title,
+                    vm,
+                    startedAt,
+                    newState,
+                    newPercent,
+                    text.substring(0, Math.min(text.length(), MAX_MESSAGE_LENGTH)),
+                    byteCount.map(ByteCount::done),
+                    byteCount.map(ByteCount::total),
+                    progress.flatMap(ProgressLine::waitingFor));
+        }
+    }
+
+    private final Map<Long, Task> tasks = new LinkedHashMap<>();
+    private final Map<Long, KillSwitch> killSwitches = new HashMap<>();
+    private long lastId;
+
+    /** Returns all tasks, newest first. */
+    public synchronized List<Task> list() {
+        return List.copyOf(tasks.values()).reversed();
+    }
+
+    /**
+     * Streams the progress, or with {@code Prefer: respond-async} answers at once and lets the work
+     * continue without the client.
+     */
+    public HttpResponse trackAndRespond(
+            HttpRequest request, String title, Optional<VmName> vm, Source<ProgressLine, ?> lines) {
+        var tracked = track(RouteTable.find(request).orElseThrow().id(), title, vm, lines);
+        if (request.getHeader("Prefer")
+                .filter(header -> header.value().contains("respond-async"))
+                .isEmpty()) {
+            return Responses.progress(tracked);
+        }
+        var task = tracked.to(Sink.ignore()).run(materializer(request));
+        return Responses.json(202, task);
+    }
+
+    public static Materializer materializer(HttpRequest request) {
+        return request.getAttribute(MATERIALIZER).orElseThrow();
+    }
+
+    /** Returns the same lines. While they flow, they are a task. */
+    public Source<ProgressLine, Task> track(
+            String operation, String title, Optional<VmName> vm, Source<ProgressLine, ?> lines) {
+        long id = nextId();
+        return lines.viaMat(KillSwitches.single(), Keep.right())
+                .mapMaterializedValue(killSwitch ->
+                        register(
+                                new Task(
+                                        id,
+                                        operation,
+                                        title,
+                                        vm,
+                                        Instant.now().truncatedTo(ChronoUnit.SECONDS),
+                                        State.RUNNING,
+                                        0,
+                                        "",
+                                        Optional.empty(),
+                                        Optional.empty(),
+                                        Optional.empty()),
+                                killSwitch))
+                .map(line -> {
+                    onProgress(id, line);
+                    return line;
+                })
+                .watchTermination((task, termination) -> {
+                    var _ = termination.whenComplete((_, failure) -> onTerminated(id, failure != null));
+                    return task;
+                });
+    }
+
+    private synchronized long nextId() {
+        return ++lastId;
+    }
+
+    private synchronized Task register(Task task, KillSwitch killSwitch) {
+        tasks.put(task.id(), task);
+        killSwitches.put(task.id(), killSwitch);
+        return task;
+    }
+
+    private synchronized void onProgress(long id, ProgressLine progress) {
+        var state =
+                progress.done() ? State.DONE : progress.error().isPresent() ? State.FAILED : State.RUNNING;
+        int percent = progress.done() ? 100 : progress.percent();
+        var message = progress.error().or(progress::warning);
+        tasks.computeIfPresent(
+                id, (_, task) -> task.withProgress(state, percent, message, Optional.of(progress)));
+    }
+
+    private synchronized void onTerminated(long id, boolean streamFailed) {
+        killSwitches.remove(id);
+        tasks.computeIfPresent(
+                id,
+                (_, task) ->
+                        task.state() != State.RUNNING
+                                ? task
+                                : task.withProgress(
+                                        streamFailed ? State.FAILED : State.CANCELED,
+                                        task.percent(),
+                                        Optional.of("Lost the connection to the server.")
+                                                .filter(_ -> streamFailed),
+                                        Optional.empty()));
+        var finished = tasks.keySet().stream().filter(taskId -> !killSwitches.containsKey(taskId)).toList();
+        finished.stream().limit(Math.max(0, finished.size() - MAX_FINISHED_TASKS)).forEach(tasks::remove);
+    }
+
+    public synchronized void cancel(long id) {
+        Optional.ofNullable(killSwitches.get(id)).ifPresent(KillSwitch::shutdown);
+    }
+
+    /**
+     * Chains two operations: the second replaces the first one's last line. If it cannot begin,
+     * that is the error. The function may block.
+     */
+    public static Source<ProgressLine, ?> chain(
+            Source<ProgressLine, ?> first, Function<ProgressLine, Source<ProgressLine, ?>> startSecond) {
+        return first.flatMapConcat(progress -> {
+            if (!progress.done()) {
+                return Source.single(progress);
+            }
+            var warning = Source.from(progress.warning().map(ProgressLine::ofWarning).stream().toList());
+            var secondStream =
+                    Handlers.<Source<ProgressLine, ?>>start(() -> startSecond.apply(progress))
+                            .exceptionally(TaskRegistry::errorStream);
+            return warning.concat(
+                    Source.completionStage(secondStream)
+                            .flatMapConcat(lines ->
+                                    lines.mapMaterializedValue(_ -> NotUsed.getInstance())));
+        });
+    }
+
+    private static Source<ProgressLine, ?> errorStream(Throwable failure) {
+        var problem = ExceptionMapper.toProblem(failure, "task");
+        return Source.single(ProgressLine.failed((problem.detail() + " " + problem.hint()).strip()));
+    }
+}

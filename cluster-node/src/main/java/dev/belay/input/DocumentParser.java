@@ -1,0 +1,114 @@
+package dev.belay.input;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.StreamReadFeature;
+import com.fasterxml.jackson.core.json.JsonReadFeature;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import dev.belay.input.DocumentParser.Syntax;
+import dev.belay.input.TextDecoder.UnreadableInputException;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/** The trees in a text: one of JSON, one or several of YAML. */
+public final class DocumentParser {
+    private static final JsonMapper JSON =
+            Mappers.builder()
+                    .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
+                    .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+                    .disable(StreamReadFeature.INCLUDE_SOURCE_IN_LOCATION)
+                    // Editors leave these behind, and there is only one way to read them.
+                    .enable(JsonReadFeature.ALLOW_TRAILING_COMMA)
+                    .enable(JsonReadFeature.ALLOW_JAVA_COMMENTS)
+                    .build();
+
+    private static final Pattern NUMBER = Pattern.compile("[+-]?[0-9]+(\\.[0-9]+)?");
+
+    public enum Syntax {
+        JSON,
+        YAML
+    }
+
+    private DocumentParser() {}
+
+    /** Returns at least one document. */
+    public static List<JsonNode> read(String text, Syntax syntax) throws UnreadableInputException {
+        var trimmed = text.stripLeading();
+        if (trimmed.isEmpty()) {
+            throw new UnreadableInputException("the document is empty");
+        }
+        if (trimmed.startsWith("<")) {
+            throw new UnreadableInputException(
+                    "XML (such as a libvirt domain) is not supported; use YAML or JSON");
+        }
+        // All of JSON is YAML, but for its tabs and comments.
+        if (syntax == Syntax.JSON || trimmed.matches("(?s)[{\\[/].*")) {
+            try {
+                return List.of(JSON.readTree(text));
+            } catch (JsonProcessingException e) {
+                if (syntax == Syntax.JSON) {
+                    throw new UnreadableInputException("invalid JSON: " + describeError(e));
+                }
+            }
+        }
+        var documents = YamlDocumentParser.read(text);
+        if (documents.isEmpty()) {
+            throw new UnreadableInputException("the document contains no data");
+        }
+        return documents;
+    }
+
+    private static String describeError(JsonProcessingException e) {
+        var line =
+                Optional.ofNullable(e.getOriginalMessage())
+                        .flatMap(message -> message.lines().findFirst())
+                        .map(firstLine -> firstLine.replaceAll(": enable `.*", ""))
+                        .orElse("syntax error");
+        var location = e.getLocation();
+        return FieldReader.toDisplayText(line, 200)
+                + (location == null
+                        ? ""
+                        : " (line %d, column %d)".formatted(location.getLineNr(), location.getColumnNr()));
+    }
+
+    /** Reads a text that must be one object; {@code expectedFields} names its fields in errors. */
+    public static JsonNode readObject(String text, Syntax syntax, String expectedFields) throws UnreadableInputException {
+        var documents = read(text, syntax);
+        if (documents.size() != 1) {
+            throw new UnreadableInputException("found %d documents instead of one".formatted(documents.size()));
+        }
+        return requireObject(documents.getFirst(), expectedFields);
+    }
+
+    /** Returns the node if it is an object, and not another product's file. */
+    public static JsonNode requireObject(JsonNode node, String expectedFields) throws UnreadableInputException {
+        if (!node.isObject()) {
+            throw new UnreadableInputException(
+                    "found %s instead of an object with %s".formatted(describeValue(node), expectedFields));
+        }
+        var foreignFormatError = ForeignFormatDetector.diagnose(node);
+        if (foreignFormatError.isPresent()) {
+            throw new UnreadableInputException(foreignFormatError.get());
+        }
+        return node;
+    }
+
+    /** What a value is, in words. It makes no difference whether a number has quotes. */
+    public static String describeValue(JsonNode node) {
+        var text = FieldReader.toDisplayText(node.asText());
+        return switch (node.getNodeType()) {
+            case ARRAY -> "a list";
+            case OBJECT, POJO -> "an object";
+            case BOOLEAN -> "the value " + text;
+            case NUMBER -> "the number " + text;
+            case STRING ->
+                    NUMBER.matcher(text).matches()
+                            ? "the number " + text
+                            : "the text '" + text + "'";
+            case NULL -> "null";
+            case MISSING, BINARY -> "nothing";
+        };
+    }
+}

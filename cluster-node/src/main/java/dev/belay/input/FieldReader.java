@@ -1,0 +1,331 @@
+package dev.belay.input;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.model.FieldError;
+import java.math.BigDecimal;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+
+/**
+ * The fields of one object, read by name and strictly by type. Faults go to a list, and a
+ * placeholder comes back, so that reading goes on. Null counts as absent.
+ */
+public final class FieldReader {
+    private final JsonNode node;
+    private final String path;
+    private final List<FieldError> errors;
+    private final Set<String> knownFields = new LinkedHashSet<>();
+
+    public FieldReader(JsonNode node, String path, List<FieldError> errors) {
+        this.node = node;
+        this.path = path;
+        this.errors = errors;
+    }
+
+    public static String toDisplayText(String text) {
+        return toDisplayText(text, 60);
+    }
+
+    public static String toDisplayText(String text, int maxLength) {
+        var sanitized = PlainText.maskControlCharacters(InvisibleCharacters.makeVisible(text));
+        return sanitized.length() <= maxLength ? sanitized : sanitized.substring(0, maxLength) + "…";
+    }
+
+    public void addError(String field, String reason) {
+        errors.add(new FieldError(path + field, reason));
+    }
+
+    public Optional<String> text(String field, int maxLength) {
+        var value = get(field);
+        if (value.isEmpty()) {
+            return Optional.empty();
+        }
+        if (!value.get().isValueNode()) {
+            addError(field, "expected text, but got " + DocumentParser.describeValue(value.get()));
+            return Optional.empty();
+        }
+        var text = value.get().asText();
+        var controlChar = text.chars().filter(Character::isISOControl).findFirst();
+        if (text.isBlank() || text.length() > maxLength || controlChar.isPresent()) {
+            addError(
+                    field,
+                    text.isBlank()
+                            ? "must not be empty (1 to %d characters)".formatted(maxLength)
+                            : text.length() > maxLength
+                                    ? "expected 1 to %d characters, but got %d"
+                                            .formatted(maxLength, text.length())
+                                    : "must be a single line without control characters, but got '%s'; %s"
+                                            .formatted(toDisplayText(text), controlCharAdvice(controlChar.getAsInt())));
+            return Optional.empty();
+        }
+        return Optional.of(text);
+    }
+
+    private static String controlCharAdvice(int controlChar) {
+        return controlChar == '\n'
+                ? "to wrap a value over several lines in YAML, use > instead of |"
+                : "remove the character U+%04X".formatted(controlChar);
+    }
+
+    /** A text of any number of lines. */
+    public Optional<String> multilineText(String field, int maxLength) {
+        return get(field)
+                .filter(value -> {
+                    var problem = validateMultilineText(value, maxLength);
+                    problem.ifPresent(reason -> addError(field, reason));
+                    return problem.isEmpty();
+                })
+                .map(JsonNode::asText);
+    }
+
+    private static Optional<String> validateMultilineText(JsonNode value, int maxLength) {
+        if (!value.isValueNode()) {
+            return Optional.of(
+                    "expected text, but got %s; use | and indent the text on the following lines"
+                            .formatted(DocumentParser.describeValue(value)));
+        }
+        var text = value.asText();
+        if (text.isBlank() || text.length() > maxLength) {
+            return Optional.of(
+                    "expected 1 to %d characters, but got %d"
+                            .formatted(maxLength, text.isBlank() ? 0 : text.length()));
+        }
+        return text.chars()
+                .filter(c -> Character.isISOControl(c) && "\n\r\t".indexOf(c) < 0)
+                .mapToObj(FieldReader::controlCharAdvice)
+                .findFirst();
+    }
+
+    /** A text that must have a certain form; {@code expected} says which, for people. */
+    public Optional<String> text(
+            String field, int maxLength, String expected, Function<String, Boolean> validator) {
+        return text(field, maxLength)
+                .filter(text -> {
+                    boolean isValid = validator.apply(text);
+                    if (!isValid) {
+                        addError(field, "expected %s, but got '%s'".formatted(expected, toDisplayText(text)));
+                    }
+                    return isValid;
+                });
+    }
+
+    /**
+     * The value, or an empty text if there is none. Then a fault was told, here or when it was
+     * read.
+     */
+    public String required(String field, Optional<String> value, String expected) {
+        if (value.isEmpty() && get(field).isEmpty()) {
+            addError(field, "missing; expected " + expected);
+        }
+        return value.orElse("");
+    }
+
+    public int number(String field, int min, int max, Optional<Integer> defaultValue) {
+        var expected = "a whole number from %d to %d".formatted(min, max);
+        return number(field, min, max, defaultValue, expected, Amounts::parseInteger);
+    }
+
+    /** A size, written with a unit or in MiB. */
+    public int mebibytes(String field, int min, int max, Optional<Integer> defaultValue) {
+        var expected = "a whole number from %d to %d, or a size like 2G".formatted(min, max);
+        return number(field, min, max, defaultValue, expected, Amounts::parseMebibytes);
+    }
+
+    private int number(
+            String field,
+            int min,
+            int max,
+            Optional<Integer> defaultValue,
+            String expected,
+            Function<String, Optional<BigDecimal>> parser) {
+        var value = get(field);
+        if (value.isEmpty()) {
+            if (defaultValue.isEmpty()) {
+                addError(field, "missing; expected " + expected);
+            }
+            return defaultValue.orElse(min);
+        }
+        var number =
+                value.filter(JsonNode::isValueNode)
+                        .flatMap(node -> parser.apply(node.asText()))
+                        .filter(n -> n.compareTo(BigDecimal.valueOf(min)) >= 0)
+                        .filter(n -> n.compareTo(BigDecimal.valueOf(max)) <= 0);
+        if (number.isEmpty()) {
+            addError(field, "expected %s, but got %s".formatted(expected, DocumentParser.describeValue(value.get())));
+        }
+        return number.map(BigDecimal::intValueExact).orElse(min);
+    }
+
+    /** Reads a flag that has no default. */
+    public Optional<Boolean> flag(String field) {
+        return has(field) ? Optional.of(flag(field, false)) : Optional.empty();
+    }
+
+    /** True or false, as YAML writes them or as people do. */
+    public boolean flag(String field, boolean defaultValue) {
+        return text(field, 100)
+                .map(text ->
+                        switch (text.toLowerCase(Locale.ROOT)) {
+                            case "true", "yes", "on" -> true;
+                            case "false", "no", "off" -> false;
+                            default -> {
+                                addError(
+                                        field,
+                                        "expected true or false, but got '%s'"
+                                                .formatted(toDisplayText(text)));
+                                yield defaultValue;
+                            }
+                        })
+                .orElse(defaultValue);
+    }
+
+    public <E extends Enum<E>> Optional<E> choice(String field, EnumChoice<E> choice) {
+        return text(field, 100)
+                .flatMap(text -> {
+                    var constant = choice.parse(text.strip());
+                    if (constant.isEmpty()) {
+                        addError(
+                                field,
+                                "expected %s, but got '%s'"
+                                        .formatted(choice.describeOptions(), toDisplayText(text)));
+                    }
+                    return constant;
+                });
+    }
+
+    /** A list, each element with its own path. */
+    public <T> List<T> list(String field, int maxEntries, Function<Element, Optional<T>> elementReader) {
+        var value = get(field);
+        if (value.isEmpty()) {
+            return List.of();
+        }
+        if (!value.get().isArray()) {
+            addError(
+                    field,
+                    "expected a list, but got "
+                            + DocumentParser.describeValue(value.get())
+                            + FieldAliases.wrongTypeHint(path, field, value.get()));
+            return List.of();
+        }
+        if (value.get().size() > maxEntries) {
+            addError(
+                    field,
+                    "at most %d entries are allowed, but got %d"
+                            .formatted(maxEntries, value.get().size()));
+            return List.of();
+        }
+        var values = new ArrayList<T>();
+        for (int i = 0; i < value.get().size(); i++) {
+            elementReader.apply(new Element(value.get().get(i), i, "%s[%d]".formatted(field, i)))
+                    .ifPresent(values::add);
+        }
+        return values;
+    }
+
+    /** Reads a list for which a single value may stand. */
+    public <T> List<T> oneOrMore(String field, int maxEntries, Function<Element, Optional<T>> elementReader) {
+        return get(field)
+                .filter(JsonNode::isValueNode)
+                .map(value -> elementReader.apply(new Element(value, 0, field)).stream().toList())
+                .orElseGet(() -> list(field, maxEntries, elementReader));
+    }
+
+    public boolean isEmptyText(String field) {
+        return get(field).filter(value -> "".equals(value.textValue())).isPresent();
+    }
+
+    /** Whether a list is missing or has no elements. */
+    public boolean isEmptyList(String field) {
+        return node.path(field).isEmpty();
+    }
+
+    /** An element of one of this object's lists. */
+    public record Element(JsonNode node, int index, String field) {}
+
+    /** The fields of an element; empty, and a fault, when it is no object. */
+    public Optional<FieldReader> object(Element element) {
+        return object(element.field(), element.node());
+    }
+
+    public Optional<FieldReader> object(String field) {
+        return get(field).flatMap(value -> object(field, value));
+    }
+
+    private Optional<FieldReader> object(String field, JsonNode value) {
+        if (value.isObject()) {
+            return Optional.of(new FieldReader(value, path + field + ".", errors));
+        }
+        addError(
+                field,
+                "expected an object, but got "
+                        + DocumentParser.describeValue(value)
+                        + FieldAliases.wrongTypeHint(path, field, value));
+        return Optional.empty();
+    }
+
+    /** Whether something is wrong with a field, or with an element of its list. */
+    public boolean hasError(String field) {
+        return errors.stream()
+                .map(FieldError::field)
+                .anyMatch(name -> name.equals(path + field) || name.startsWith(path + field + "["));
+    }
+
+    public boolean has(String field) {
+        return get(field).isPresent();
+    }
+
+    /** Names every field that nobody asked for. Call last. */
+    public void rejectUnknownFields() {
+        rejectUnknownFields(Set.of());
+    }
+
+    /**
+     * @param ignoredFields other fields that are unknown, too, but do no harm
+     */
+    public void rejectUnknownFields(Set<String> ignoredFields) {
+        var section = FieldAliases.Section.of(path);
+        // This is told once for all unknown fields, and for all objects of this kind.
+        var validFieldsHint = "; valid fields: " + String.join(", ", knownFields);
+        for (var property : node.properties()) {
+            var name = property.getKey();
+            if (knownFields.contains(name) || ignoredFields.contains(name)) {
+                continue;
+            }
+            var advice = YamlTypos.diagnoseToken(name).or(() -> FieldAliases.advice(name, knownFields));
+            if (advice.isPresent()) {
+                addError(toDisplayText(name), advice.get());
+                continue;
+            }
+            var intendedField = FieldAliases.findIntendedField(section, name, knownFields, node).filter(knownFields::contains);
+            if (intendedField.isPresent()) {
+                if (!has(intendedField.get())) {
+                    // That it is missing was told before, and is the same fault.
+                    errors.removeIf(error -> isMissingFieldError(error, intendedField.get()));
+                }
+                addError(
+                        toDisplayText(name),
+                        "unknown field; " + FieldAliases.suggestReplacement(section, intendedField.get(), name, node));
+            } else {
+                boolean hintAlreadyShown = errors.stream().anyMatch(error -> error.reason().endsWith(validFieldsHint));
+                addError(toDisplayText(name), "unknown field" + (hintAlreadyShown ? "" : validFieldsHint));
+            }
+        }
+    }
+
+    private boolean isMissingFieldError(FieldError error, String field) {
+        return error.field().equals(path + field)
+                || (field.equals("image")
+                        && !has("sizeMiB")
+                        && error.field().equals(path + "sizeMiB"));
+    }
+
+    private Optional<JsonNode> get(String field) {
+        knownFields.add(field);
+        return Optional.ofNullable(node.get(field)).filter(value -> !value.isNull());
+    }
+}

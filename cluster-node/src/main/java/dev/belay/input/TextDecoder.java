@@ -1,0 +1,67 @@
+package dev.belay.input;
+
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
+import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
+import java.util.regex.Pattern;
+
+/** A text as editors save it: in UTF-8 or UTF-16, with or without a byte-order mark. */
+public final class TextDecoder {
+    /** Byte-order marks, which also stand in the middle where files were joined. */
+    private static final Pattern BYTE_ORDER_MARKS = Pattern.compile("(?m)^\uFEFF+");
+
+    private TextDecoder() {}
+
+    /** Why the input cannot be read, as a lowercase clause. */
+    public static final class UnreadableInputException extends Exception {
+        private static final long serialVersionUID = 1;
+
+        UnreadableInputException(String reason) {
+            super(reason, null, false, false);
+        }
+
+        public String reason() {
+            return String.valueOf(getMessage());
+        }
+    }
+
+    public static String decode(byte[] bytes) throws UnreadableInputException {
+        var charset = detectCharset(bytes);
+        var in = ByteBuffer.wrap(bytes);
+        var out = CharBuffer.allocate(bytes.length + 1);
+        var decoder = charset.newDecoder();
+        if (decoder.decode(in, out, true).isError() || decoder.flush(out).isError()) {
+            // Nothing is guessed: with one wrong letter a path would name another file.
+            var decodedPrefix = out.flip().toString();
+            throw new UnreadableInputException(
+                    "invalid %s on line %d; save the file as UTF-8"
+                            .formatted(charset, lineNumberAt(decodedPrefix, decodedPrefix.length())));
+        }
+        return BYTE_ORDER_MARKS.matcher(out.flip()).replaceAll("");
+    }
+
+    /** What YAML and JSON begin with is ASCII, so a zero tells that a character has two bytes. */
+    private static Charset detectCharset(byte[] bytes) {
+        int firstByte = bytes.length < 2 ? -1 : Byte.toUnsignedInt(bytes[0]);
+        int secondByte = bytes.length < 2 ? -1 : Byte.toUnsignedInt(bytes[1]);
+        if ((firstByte == 0xFF && secondByte == 0xFE) || (firstByte > 0 && secondByte == 0)) {
+            return StandardCharsets.UTF_16LE;
+        }
+        return (firstByte == 0xFE && secondByte == 0xFF) || (firstByte == 0 && secondByte > 0)
+                ? StandardCharsets.UTF_16BE
+                : StandardCharsets.UTF_8;
+    }
+
+    /** The line of a place in a text, from 1 on. */
+    static int lineNumberAt(String text, int index) {
+        return (int)
+                        text.substring(0, index)
+                                .replace("\r\n", "\n")
+                                .replace('\r', '\n')
+                                .chars()
+                                .filter(c -> c == '\n')
+                                .count()
+                + 1;
+    }
+}

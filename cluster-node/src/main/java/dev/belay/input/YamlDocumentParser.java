@@ -1,0 +1,218 @@
+package dev.belay.input;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.input.TextDecoder.UnreadableInputException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import org.yaml.snakeyaml.DumperOptions.ScalarStyle;
+import org.yaml.snakeyaml.LoaderOptions;
+import org.yaml.snakeyaml.composer.Composer;
+import org.yaml.snakeyaml.error.MarkedYAMLException;
+import org.yaml.snakeyaml.error.YAMLException;
+import org.yaml.snakeyaml.nodes.MappingNode;
+import org.yaml.snakeyaml.nodes.Node;
+import org.yaml.snakeyaml.nodes.ScalarNode;
+import org.yaml.snakeyaml.nodes.SequenceNode;
+import org.yaml.snakeyaml.nodes.Tag;
+import org.yaml.snakeyaml.parser.ParserImpl;
+import org.yaml.snakeyaml.reader.ReaderException;
+import org.yaml.snakeyaml.reader.StreamReader;
+import org.yaml.snakeyaml.resolver.Resolver;
+
+/**
+ * Reads YAML as trees. A value stays the text that was typed, as only its reader knows what it
+ * should be: otherwise {@code 01000} would be 512, and {@code no} no name.
+ */
+final class YamlDocumentParser {
+    private static final JsonNodeFactory NODE_FACTORY = JsonNodeFactory.instance;
+
+    /**
+     * So many nodes may there be with all aliases written out; without aliases a body holds far
+     * fewer.
+     */
+    private static final int MAX_NODES = 20_000;
+
+    /** A line of blanks alone means nothing, but YAML stumbles over a tab in it. */
+    private static final Pattern BLANK_LINE = Pattern.compile("(?m)^[ \t]+$");
+
+    private static final Pattern TAB_INDENT = Pattern.compile("(?m)^ *\t");
+
+    /** The line ends that YAML adds to a text of several lines. */
+    private static final Pattern TRAILING_NEWLINES = Pattern.compile("\\n+$");
+
+    private static final int MAX_DEPTH = 50;
+    private static final Optional<String> NO_TYPO = Optional.empty();
+
+    private int nodeCount;
+    private int depth;
+
+    private YamlDocumentParser() {}
+
+    /** The documents that say something. */
+    static List<JsonNode> read(String text) throws UnreadableInputException {
+        var normalized = BLANK_LINE.matcher(text).replaceAll("");
+        var options = new LoaderOptions();
+        try {
+            var composer =
+                    new Composer(
+                            new ParserImpl(new StreamReader(normalized), options),
+                            new Resolver(),
+                            options);
+            var documents = new ArrayList<JsonNode>();
+            while (composer.checkNode()) {
+                var node = new YamlDocumentParser().toTree(composer.getNode());
+                var typo = node.isTextual() ? YamlTypos.diagnoseDocument(normalized) : NO_TYPO;
+                if (typo.isPresent()) {
+                    throw new UnreadableInputException(typo.get());
+                }
+                if (!node.isNull()) {
+                    documents.add(node);
+                }
+            }
+            return documents;
+        } catch (YAMLException e) {
+            throw new UnreadableInputException("invalid YAML: " + describeError(e, normalized));
+        }
+    }
+
+    private JsonNode toTree(Node node) throws UnreadableInputException {
+        if (++nodeCount > MAX_NODES) {
+            throw new UnreadableInputException("the document is too large after expanding aliases (*name)");
+        }
+        if (node.getTag().getValue().startsWith("!")) {
+            throw new UnreadableInputException(
+                    "line %d contains the unsupported tag %s"
+                            .formatted(lineNumber(node), FieldReader.toDisplayText(node.getTag().getValue())));
+        }
+        if (++depth > MAX_DEPTH) {
+            throw new UnreadableInputException("line %d is nested too deeply".formatted(lineNumber(node)));
+        }
+        var tree = convertNode(node);
+        depth--;
+        return tree;
+    }
+
+    private JsonNode convertNode(Node node) throws UnreadableInputException {
+        return switch (node) {
+            case ScalarNode scalar when isPlain(scalar) && scalar.getTag().equals(Tag.NULL) ->
+                    NODE_FACTORY.nullNode();
+            case ScalarNode scalar -> NODE_FACTORY.textNode(text(scalar));
+            case SequenceNode list -> {
+                var array = NODE_FACTORY.arrayNode();
+                for (var element : list.getValue()) {
+                    array.add(toTree(element));
+                }
+                yield array;
+            }
+            case MappingNode mapping -> convertMapping(mapping);
+            default -> throw new UnreadableInputException("unsupported syntax on line " + lineNumber(node));
+        };
+    }
+
+    private ObjectNode convertMapping(MappingNode mapping) throws UnreadableInputException {
+        var merged = NODE_FACTORY.objectNode();
+        var explicitFields = NODE_FACTORY.objectNode();
+        var lineByField = new HashMap<String, Integer>();
+        for (var entry : mapping.getValue()) {
+            if (!(entry.getKeyNode() instanceof ScalarNode key)) {
+                throw new UnreadableInputException(
+                        "line %d has a list or an object in place of a field name"
+                                .formatted(lineNumber(entry.getKeyNode())));
+            }
+            if (key.getTag().equals(Tag.MERGE)) {
+                merge(toTree(entry.getValueNode()), lineNumber(key), merged);
+                continue;
+            }
+            var name = text(key);
+            var previousLine = lineByField.put(name, lineNumber(key));
+            if (previousLine != null) {
+                throw new UnreadableInputException(
+                        "duplicate field '%s' on lines %d and %d"
+                                .formatted(FieldReader.toDisplayText(name), previousLine, lineNumber(key)));
+            }
+            explicitFields.set(name, toTree(entry.getValueNode()));
+        }
+        merged.setAll(explicitFields);
+        return merged;
+    }
+
+    /** Adds fields that are merged in. The first value of a field wins, as YAML has it. */
+    private static void merge(JsonNode from, int line, ObjectNode to) throws UnreadableInputException {
+        var sources = from instanceof ArrayNode list ? list : NODE_FACTORY.arrayNode().add(from);
+        for (var source : sources) {
+            if (!source.isObject()) {
+                throw new UnreadableInputException(
+                        "line %d merges (<<) %s, but only objects can be merged"
+                                .formatted(line, DocumentParser.describeValue(source)));
+            }
+            for (var field : source.properties()) {
+                if (!to.has(field.getKey())) {
+                    to.set(field.getKey(), field.getValue());
+                }
+            }
+        }
+    }
+
+    private static String text(ScalarNode scalar) throws UnreadableInputException {
+        var text = scalar.getValue();
+        var invisibleCharacter = isPlain(scalar) ? InvisibleCharacters.findFirst(text) : "";
+        if (!invisibleCharacter.isEmpty()) {
+            throw new UnreadableInputException(InvisibleCharacters.errorMessage(lineNumber(scalar), invisibleCharacter));
+        }
+        return switch (scalar.getScalarStyle()) {
+            case FOLDED, LITERAL -> TRAILING_NEWLINES.matcher(text).replaceAll("");
+            case PLAIN, SINGLE_QUOTED, DOUBLE_QUOTED, JSON_SCALAR_STYLE -> text;
+        };
+    }
+
+    private static boolean isPlain(ScalarNode scalar) {
+        return scalar.getScalarStyle() == ScalarStyle.PLAIN;
+    }
+
+    private static int lineNumber(Node node) {
+        return node.getStartMark().getLine() + 1;
+    }
+
+    private static String describeError(YAMLException e, String text) {
+        if (e instanceof ReaderException readerError) {
+            return "line %d contains the invalid character U+%04X"
+                    .formatted(
+                            TextDecoder.lineNumberAt(
+                                    text,
+                                    text.offsetByCodePoints(
+                                            0,
+                                            Math.min(
+                                                    readerError.getPosition(),
+                                                    text.codePointCount(0, text.length())))),
+                            readerError.getCodePoint());
+        }
+        // A tab and an odd blank are invisible, and YAML names them late or not at all.
+        var tab = TAB_INDENT.matcher(text);
+        if (tab.find()) {
+            return "line %d is indented with a tab; use spaces"
+                    .formatted(TextDecoder.lineNumberAt(text, tab.start()));
+        }
+        var invisibleCharacterError = InvisibleCharacters.describeFirstInYaml(text);
+        if (invisibleCharacterError.isPresent()) {
+            return invisibleCharacterError.get();
+        }
+        if (!(e instanceof MarkedYAMLException markedError)) {
+            return FieldReader.toDisplayText(String.valueOf(e.getMessage()), 200);
+        }
+        var typo = YamlTypos.diagnoseDocument(text).or(() -> YamlTypos.diagnoseParseError(markedError, text));
+        if (typo.isPresent()) {
+            return typo.get();
+        }
+        var problem = FieldReader.toDisplayText(String.valueOf(markedError.getProblem()), 200);
+        var position = markedError.getProblemMark();
+        return position == null
+                ? problem
+                : "%s (line %d, column %d)".formatted(problem, position.getLine() + 1, position.getColumn() + 1);
+    }
+}

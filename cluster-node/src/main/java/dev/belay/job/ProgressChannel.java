@@ -1,0 +1,33 @@
+package dev.belay.job;
+
+import dev.belay.replica.GuestChannel;
+import dev.belay.server.GuestStreams;
+import org.apache.pekko.stream.javadsl.Source;
+import org.apache.pekko.util.ByteString;
+
+/** A job's progress on the network: each element of the stream is one line of JSON. */
+public record ProgressChannel(ProgressJob job) implements GuestChannel {
+    public static ByteString encode(ProgressLine update) {
+        return ByteString.fromString(update.toJson() + "\n");
+    }
+
+    /** Returns the progress of a job on another server. Canceling the stream cancels the job. */
+    public static Source<ProgressLine, ?> decode(GuestStreams remoteStreams) {
+        return remoteStreams.readOnlySource().map(line -> ProgressLine.parse(line.utf8String()));
+    }
+
+    @Override
+    public byte[] read() {
+        return job.nextUpdate().map(update -> encode(update).toArray()).orElse(new byte[0]);
+    }
+
+    @Override
+    public void write(byte[] bytes) {
+        throw new UnsupportedOperationException("A progress stream is read-only.");
+    }
+
+    @Override
+    public void close() {
+        job.close();
+    }
+}

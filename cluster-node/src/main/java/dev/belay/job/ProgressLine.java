@@ -1,0 +1,107 @@
+package dev.belay.job;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.input.Mappers;
+import dev.belay.model.ByteCount;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * One update from a job: how far it is, a warning, or its outcome.
+ *
+ * @param done whether the job has succeeded
+ * @param bytes the progress of the current phase
+ * @param result the job's own fields, such as a backup's directory. Includes any that only a newer
+ *     node knows, so that they reach the client
+ */
+public record ProgressLine(
+        boolean done,
+        int percent,
+        Optional<ByteCount> bytes,
+        Optional<String> waitingFor,
+        Optional<String> error,
+        Optional<String> warning,
+        ObjectNode result) {
+    private static final ObjectMapper JSON = Mappers.PLAIN;
+    private static final Optional<String> NONE = Optional.empty();
+    private static final List<String> COMMON_FIELDS =
+            List.of("done", "percent", "bytes", "totalBytes", "waitingFor", "error", "warning");
+
+    static ProgressLine running(int percent, Optional<ByteCount> bytes, Optional<String> waitingFor) {
+        return new ProgressLine(false, percent, bytes, waitingFor, NONE, NONE, JSON.createObjectNode());
+    }
+
+    public static ProgressLine succeeded(Map<String, ?> result) {
+        return new ProgressLine(true, 0, Optional.empty(), NONE, NONE, NONE, JSON.valueToTree(result));
+    }
+
+    public static ProgressLine failed(String reason) {
+        return new ProgressLine(
+                false, 0, Optional.empty(), NONE, Optional.of(reason), NONE, JSON.createObjectNode());
+    }
+
+    public static ProgressLine ofWarning(String text) {
+        return running(0, Optional.empty(), NONE).withWarning(Optional.of(text));
+    }
+
+    public ProgressLine withWarning(Optional<String> text) {
+        return new ProgressLine(done, percent, bytes, waitingFor, error, text, result);
+    }
+
+    public String server() {
+        return result.path("server").asText();
+    }
+
+    /** Returns the new backup's directory. */
+    public String backupDirectory() {
+        return result.path("folder").asText();
+    }
+
+    /** Returns the older backups that were removed. */
+    public List<String> removedBackups() {
+        return result.path("removed").valueStream().map(JsonNode::asText).toList();
+    }
+
+    /** Describes the progress to a user. */
+    public String summary() {
+        return waitingFor
+                .map(activity -> "waiting for " + activity)
+                .orElseGet(() ->
+                        percent
+                                + "%"
+                                + bytes.filter(count -> count.total() > 0)
+                                        .map(count -> " (this step: " + count.text() + ")")
+                                        .orElse(""));
+    }
+
+    /** Returns the JSON that clients and other nodes receive. */
+    public String toJson() {
+        var line = JSON.createObjectNode().put("done", done);
+        if (!done && error.isEmpty() && warning.isEmpty()) {
+            line.put("percent", percent);
+        }
+        bytes.ifPresent(count -> line.put("bytes", count.done()).put("totalBytes", count.total()));
+        waitingFor.ifPresent(activity -> line.put("waitingFor", activity));
+        error.ifPresent(reason -> line.put("error", reason));
+        warning.ifPresent(text -> line.put("warning", text));
+        return line.setAll(result).toString();
+    }
+
+    public static ProgressLine parse(String json) throws JsonProcessingException {
+        var line = JSON.readTree(json) instanceof ObjectNode object ? object : JSON.createObjectNode();
+        return new ProgressLine(
+                line.path("done").asBoolean(),
+                line.path("percent").asInt(),
+                Optional.ofNullable(line.get("bytes"))
+                        .map(bytesDone ->
+                                new ByteCount(bytesDone.asLong(), line.path("totalBytes").asLong())),
+                Optional.ofNullable(line.get("waitingFor")).map(JsonNode::asText),
+                Optional.ofNullable(line.get("error")).map(JsonNode::asText),
+                Optional.ofNullable(line.get("warning")).map(JsonNode::asText),
+                line.deepCopy().remove(COMMON_FIELDS));
+    }
+}

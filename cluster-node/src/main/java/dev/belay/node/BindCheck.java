@@ -1,0 +1,45 @@
+package dev.belay.node;
+
+import dev.belay.config.NodeStartupException;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+
+/** Ports that a node cannot have, with the reason and what to do. */
+final class BindCheck {
+    private BindCheck() {}
+
+    /**
+     * Tried before the node takes part in anything. A name is not looked up: that may take long.
+     */
+    static void requireBindable(String address, int port, String settingKey) {
+        InetAddress ip;
+        try {
+            ip = InetAddress.ofLiteral(address);
+        } catch (IllegalArgumentException _) {
+            return;
+        }
+        try (var socket = new ServerSocket()) {
+            socket.bind(new InetSocketAddress(ip, port));
+        } catch (IOException e) {
+            throw bindFailure(address, port, settingKey, e);
+        }
+    }
+
+    static NodeStartupException bindFailure(String address, int port, String settingKey, IOException e) {
+        var reason = String.valueOf(e.getMessage());
+        return new NodeStartupException(
+                "Cannot listen on %s:%d (%s): %s%s".formatted(address, port, settingKey, reason, remedy(reason)),
+                e);
+    }
+
+    private static String remedy(String reason) {
+        if (reason.contains("in use")) {
+            return ". Stop the process using the port (see ss -ltnp), or choose another port";
+        }
+        return reason.contains("assign")
+                ? ". No local NIC has that address. Fix the address or belay.node.name in the configuration"
+                : "";
+    }
+}

@@ -1,0 +1,33 @@
+package dev.belay.node;
+
+import dev.belay.cluster.JournalFeed;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * The journal's feed before there is an actor system to read events with: it answers as soon as
+ * there is.
+ */
+final class DeferredJournalFeed implements JournalFeed {
+    private final CompletableFuture<JournalFeed> delegate = new CompletableFuture<>();
+
+    void setDelegate(JournalFeed feed) {
+        delegate.complete(feed);
+    }
+
+    @Override
+    public CompletionStage<List<Entry>> read(long from, int max) {
+        return delegate.thenCompose(feed -> feed.read(from, max));
+    }
+
+    @Override
+    public long newestOffset() {
+        return delegate.isDone() ? delegate.join().newestOffset() : 0;
+    }
+
+    @Override
+    public Runnable onAppend(Runnable listener) {
+        return delegate.join().onAppend(listener);
+    }
+}

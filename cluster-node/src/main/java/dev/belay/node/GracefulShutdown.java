@@ -1,0 +1,323 @@
+package dev.belay.node;
+
+import dev.belay.cluster.ClusterModel;
+import dev.belay.cluster.VoterShutdownDelay;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.server.ServerInput;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.words.VmEvacuationStatus;
+import dev.belay.entity.Reply;
+import dev.belay.model.ServerName;
+import dev.belay.os.TimeMark;
+import dev.belay.os.Await;
+import dev.belay.replica.Hypervisor;
+import dev.belay.server.ServerEntity;
+import dev.belay.server.ServerNode;
+import dev.belay.vm.VmEntity;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
+import org.apache.pekko.Done;
+import org.apache.pekko.actor.CoordinatedShutdown;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Handles a planned shutdown or reboot, so that it is not treated as a server failure. VMs are
+ * first live-migrated as in maintenance mode, those that cannot migrate are restarted elsewhere,
+ * and the rest are shut down gracefully. The server then reports that it runs no VMs, so the
+ * cluster need not wait for its lease to expire. If only the node process stops, VMs keep running
+ * and the next process adopts them.
+ */
+final class GracefulShutdown {
+    private static final Logger LOG = LoggerFactory.getLogger(GracefulShutdown.class);
+
+    /** These timeouts must add up to less than the minimum of {@link ShutdownLimit}. */
+    private static final Duration MIGRATION_TIMEOUT = Duration.ofSeconds(90);
+
+    /** After that, the wait goes on while any migration runs. One that stalls fails by itself. */
+    private static final Duration MIGRATION_CHECK_INTERVAL = Duration.ofSeconds(30);
+
+    /** A freshly booted server needs a few seconds to report which VMs it can accept. */
+    private static final Duration PEER_STARTUP_TIMEOUT = Duration.ofSeconds(15);
+
+    private static final Duration RESTART_TIMEOUT = Duration.ofSeconds(40);
+    private static final Duration VM_STOP_TIMEOUT = Duration.ofSeconds(45);
+
+    /** Time allowed for flushing the local disk copies. */
+    private static final Duration DISK_FLUSH_TIMEOUT = Duration.ofSeconds(15);
+
+    /** Overall limit, unless migrations take longer. */
+    private static final Duration TOTAL_TIMEOUT = Duration.ofSeconds(220);
+
+    private static final long POLL_MILLIS = 100;
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
+    private static final long RETRY_MILLIS = 1000;
+
+    private final ActorSystem<?> system;
+    private final ServerName self;
+    private final ClusterModel model;
+    private final Wiring wiring;
+    private final Hypervisor hypervisor;
+    private final VoterShutdownDelay voterDelay;
+
+    /** Marks maintenance mode as entered for a shutdown, to be ended by the next boot at latest. */
+    private final Path maintenanceMarker;
+
+    /** The extra time that migrations got. It does not shorten the wait for other servers. */
+    private Duration extraMigrationTime = Duration.ZERO;
+
+    private GracefulShutdown(
+            ActorSystem<?> system,
+            ServerName self,
+            ClusterModel model,
+            Wiring wiring,
+            Hypervisor hypervisor,
+            VoterShutdownDelay voterDelay,
+            Path dataDir) {
+        this.hypervisor = hypervisor;
+        this.voterDelay = voterDelay;
+        this.system = system;
+        this.self = self;
+        this.model = model;
+        this.wiring = wiring;
+        this.maintenanceMarker = dataDir.resolve("left-for-a-shutdown");
+    }
+
+    /** Registers a server's shutdown task, and ends maintenance mode left by its last shutdown. */
+    static void registerForServer(
+            ActorSystem<?> system,
+            ServerName self,
+            ClusterModel model,
+            Wiring wiring,
+            Hypervisor hypervisor,
+            VoterShutdownDelay voterDelay,
+            Path dataDir) {
+        var shutdown = new GracefulShutdown(system, self, model, wiring, hypervisor, voterDelay, dataDir);
+        onShutdown(system, shutdown::shutDownServer);
+        Thread.ofVirtual().name("after-the-last-goodbye").start(shutdown::endLeftoverMaintenance);
+    }
+
+    /** A witness has no VMs, but servers may need its vote until their VMs have stopped. */
+    static void registerForWitness(ActorSystem<?> system, VoterShutdownDelay voterDelay) {
+        onShutdown(
+                system,
+                () -> {
+                    voterDelay.announceShutdown();
+                    waitWhileVoteNeeded(voterDelay, TOTAL_TIMEOUT);
+                });
+    }
+
+    private static void onShutdown(ActorSystem<?> system, Runnable task) {
+        var shutdown = CoordinatedShutdown.get(system);
+        shutdown.addTask(
+                "goodbye",
+                "leave",
+                () ->
+                        CompletableFuture.supplyAsync(
+                                () -> {
+                                    boolean isDowned =
+                                            shutdown.getShutdownReason()
+                                                    .filter(
+                                                            CoordinatedShutdown
+                                                                            .clusterDowningReason()
+                                                                    ::equals)
+                                                    .isPresent();
+                                    if (!isDowned && SystemState.isMachineShuttingDown()) {
+                                        ProcessExit.keepLoggingDuring(task);
+                                    }
+                                    return Done.done();
+                                },
+                                Thread::startVirtualThread));
+    }
+
+    private static void waitWhileVoteNeeded(VoterShutdownDelay voterDelay, Duration timeout) {
+        try {
+            voterDelay.waitWhileVoteNeeded(timeout);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Ends leftover maintenance mode, unless this process was restarted during the shutdown. */
+    private void endLeftoverMaintenance() {
+        while (Files.exists(maintenanceMarker) && !SystemState.isMachineShuttingDown()) {
+            if (tryRequest(new ServerInput.EndMaintenance())) {
+                deleteMarker();
+            } else if (!Await.sleepMillis(RETRY_MILLIS)) {
+                return;
+            }
+        }
+    }
+
+    private void shutDownServer() {
+        LOG.warn("system is shutting down; evacuating VMs");
+        var start = TimeMark.now();
+        Thread.ofVirtual().name("release-disk-jobs").start(this::releaseDiskJobs);
+        voterDelay.announceShutdown();
+        try {
+            evacuate();
+        } catch (RuntimeException e) {
+            LOG.error("evacuation failed; failover will wait for this server's lease to expire", e);
+        }
+        wiring.tellServer(self, new ServerNode.Leave());
+        boolean allVmsStopped =
+                Await.until(
+                        VM_STOP_TIMEOUT, POLL_MILLIS, () -> serverState() instanceof ServerState.Fenced);
+        LOG.info(allVmsStopped ? "no VMs are left on this server" : "timed out waiting for VMs to stop");
+        if (allVmsStopped) {
+            flushDiskCopies();
+        }
+        // A fenced server gets no VMs, so end maintenance mode now to make it eligible on return.
+        if (allVmsStopped && Files.exists(maintenanceMarker) && tryRequest(new ServerInput.EndMaintenance())) {
+            deleteMarker();
+        }
+        waitWhileVoteNeeded(voterDelay, TOTAL_TIMEOUT.plus(extraMigrationTime).minus(start.elapsed()));
+    }
+
+    /** A shutdown cannot wait for backups, so their holds are released until the process exits. */
+    private void releaseDiskJobs() {
+        do {
+            for (var replica : hypervisor.replicas().runningReplicas()) {
+                var name = replica.runRight().vm();
+                var state = model.vms().get(name);
+                if (state != null) {
+                    var entity =
+                            ClusterSharding.get(system).entityRefFor(VmEntity.KEY, name.value());
+                    state.vm()
+                            .jobs()
+                            .forEach(job ->
+                                    entity.tell(new VmEntity.DeliverInput(new VmInput.DiskJobFinished(job))));
+                }
+            }
+        } while (Await.sleepMillis(RETRY_MILLIS));
+    }
+
+    private void flushDiskCopies() {
+        try {
+            hypervisor
+                    .replicas()
+                    .preserveDiskCopies()
+                    .toCompletableFuture()
+                    .get(DISK_FLUSH_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            LOG.warn("cannot flush local disk copies; they will be compared or fully resynced", e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private void evacuate() {
+        if (!(serverState() instanceof ServerState.Live live)) {
+            return;
+        }
+        if (live.maintenance().isEmpty()) {
+            writeMarker();
+        }
+        var peerStartupDeadline = TimeMark.after(PEER_STARTUP_TIMEOUT);
+        for (boolean allowRestart : List.of(false, true)) {
+            if (!tryRequest(new ServerInput.BeginMaintenance(allowRestart))) {
+                return;
+            }
+            BooleanSupplier isEvacuationSettled =
+                    () -> {
+                        boolean isAwaitingPeer =
+                                model.view().isAnotherServerInitializing(self) && !peerStartupDeadline.hasPassed();
+                        return remainingVms()
+                                .filter(vms ->
+                                        vms.isEmpty()
+                                                || (!isAwaitingPeer
+                                                        && vms.stream()
+                                                                .noneMatch(VmEvacuationStatus::inProgress)))
+                                .isPresent();
+                    };
+            if (!Await.until(allowRestart ? RESTART_TIMEOUT : MIGRATION_TIMEOUT, POLL_MILLIS, isEvacuationSettled)
+                    && !allowRestart) {
+                var extraTimeStart = TimeMark.now();
+                awaitRunningMigrations(isEvacuationSettled);
+                extraMigrationTime = extraTimeStart.elapsed();
+            }
+            if (remainingVms().filter(List::isEmpty).isPresent()) {
+                return;
+            }
+            LOG.info("VMs still on this server: {}", remainingVms());
+        }
+    }
+
+    private void awaitRunningMigrations(BooleanSupplier isEvacuationSettled) {
+        var deadline = TimeMark.after(ShutdownLimit.ofThisMachine().extraTime());
+        BooleanSupplier isDone = () -> deadline.hasPassed() || isEvacuationSettled.getAsBoolean();
+        while (!Await.until(MIGRATION_CHECK_INTERVAL, POLL_MILLIS, isDone)) {
+            var transfers = hypervisor.inspector().transfers();
+            if (transfers.isEmpty()) {
+                return;
+            }
+            transfers.forEach((vm, transfer) ->
+                    LOG.warn("delaying shutdown while {} migrates.{}", vm, transfer.messageSuffix()));
+        }
+    }
+
+    /** Returns the VMs still to evacuate; empty until this node has read the maintenance event. */
+    private Optional<List<VmEvacuationStatus>> remainingVms() {
+        return serverState() instanceof ServerState.Registered registered
+                ? registered.maintenance()
+                        .map(maintenance ->
+                                VmEvacuationStatus.of(
+                                        registered,
+                                        maintenance,
+                                        List.copyOf(model.vms().values()),
+                                        model.view()))
+                : Optional.of(List.of());
+    }
+
+    private ServerState serverState() {
+        return model.server(self).orElseGet(ServerState.Unknown::new);
+    }
+
+    private boolean tryRequest(ServerInput.Request request) {
+        try {
+            var reply =
+                    ClusterSharding.get(system)
+                            .entityRefFor(ServerEntity.KEY, self.value())
+                            .<Reply<ServerState>>ask(
+                                    replyTo -> new ServerEntity.Request(request, replyTo), ASK_TIMEOUT)
+                            .toCompletableFuture()
+                            .join();
+            return reply instanceof Reply.Done;
+        } catch (CompletionException e) {
+            LOG.info("no response to {}: {}", request, String.valueOf(e.getCause()));
+            return false;
+        }
+    }
+
+    private void writeMarker() {
+        try {
+            Files.writeString(maintenanceMarker, "");
+        } catch (IOException e) {
+            LOG.warn(
+                    "cannot write {}; run 'belay server activate {}' once the server is back up",
+                    maintenanceMarker,
+                    self,
+                    e);
+        }
+    }
+
+    private void deleteMarker() {
+        try {
+            Files.deleteIfExists(maintenanceMarker);
+        } catch (IOException e) {
+            LOG.warn("cannot delete {}", maintenanceMarker, e);
+        }
+    }
+}

@@ -1,0 +1,74 @@
+package dev.belay.node;
+
+import dev.belay.cluster.ClusterModel;
+import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.NodeDirectory.Role;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.fit.LeaderTransferPolicy;
+import dev.belay.model.ServerName;
+import dev.belay.persistence.raft.RaftJournal;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * While this node leads the journal, looks every second whether another one should, and hands over
+ * to it. What it goes by is this node's view, and nothing but the time of a failover depends on it.
+ */
+final class LeaderTransferTask {
+    private static final Logger LOG = LoggerFactory.getLogger(LeaderTransferTask.class);
+
+    private final NodeDirectory nodeDirectory;
+    private final ClusterModel model;
+    private final RaftJournal journal;
+
+    private LeaderTransferPolicy policy = LeaderTransferPolicy.INITIAL; // Of the looks' thread only.
+
+    LeaderTransferTask(NodeDirectory nodeDirectory, ClusterModel model, RaftJournal journal) {
+        this.nodeDirectory = nodeDirectory;
+        this.model = model;
+        this.journal = journal;
+    }
+
+    void poll() {
+        if (!journal.isLeader()) {
+            policy = policy.pollAsFollower();
+            return;
+        }
+        var leaderCandidates = journal.leaderCandidates();
+        var view = model.view();
+        var voters =
+                nodeDirectory.nodes().stream()
+                        .filter(NodeDirectory.Node::voter)
+                        .map(node -> toVoter(node, leaderCandidates, view))
+                        .toList();
+        var decision = policy.poll(nodeDirectory.self(), voters);
+        policy = decision.next();
+        decision.transferTo().ifPresent(this::transferLeadership);
+    }
+
+    private LeaderTransferPolicy.Voter toVoter(NodeDirectory.Node node, Set<String> leaderCandidates, ClusterView view) {
+        return new LeaderTransferPolicy.Voter(
+                node.name(),
+                node.role() == Role.WITNESS,
+                leaderCandidates.contains(node.name().value()) && model.isReachable(node.name()),
+                LeaderTransferPolicy.failureCost(
+                        node.name(), model.activeVms().values(), view.isInMaintenance(node.name())));
+    }
+
+    private void transferLeadership(ServerName newLeader) {
+        LOG.info(
+                "transferring Raft leadership to {}: VMs at level SYSTEM fail over faster when neither of their servers is the leader",
+                newLeader);
+        var _ =
+                journal.transferLeadership(newLeader.value())
+                        .whenComplete((_, failure) -> {
+                            if (failure != null) {
+                                LOG.warn(
+                                        "Raft leadership transfer to {} failed: {}",
+                                        newLeader,
+                                        failure.toString());
+                            }
+                        });
+    }
+}

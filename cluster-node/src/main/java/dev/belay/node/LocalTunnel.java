@@ -1,0 +1,96 @@
+package dev.belay.node;
+
+import dev.belay.config.HostAddress;
+import dev.belay.config.NodeSettings;
+import dev.belay.os.PeriodicTask;
+import dev.belay.os.Tool;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.tunnel.SystemTools;
+import dev.belay.tunnel.Tunnel;
+import dev.belay.tunnel.TunnelFirewall;
+import dev.belay.tunnel.WireGuard;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
+
+/** This node's end of the tunnel, with what the node's configuration says. */
+public final class LocalTunnel {
+    /** Below the data folder. */
+    public static final String DIRECTORY = "tunnel";
+
+    private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);
+
+    /** The first probe loads a kernel module. */
+    private static final Duration DETECTION_TIMEOUT = Duration.ofSeconds(30);
+
+    private LocalTunnel() {}
+
+    /** Returns when it is there, or cannot be: nothing that the node says goes before it. */
+    static Tunnel start(NodeSettings settings) {
+        var lastAddress = new AtomicReference<>(settings.self().address());
+        // While a name cannot be looked up, the last answer holds.
+        Supplier<String> localAddress =
+                () -> lastAddress.updateAndGet(previous -> resolve(settings.self().address()).orElse(previous));
+        var tunnel =
+                new Tunnel(
+                        new Tunnel.Settings(
+                                settings.dataDir().resolve(DIRECTORY),
+                                localAddress,
+                                settings.intValue("tunnel.port"),
+                                settings.livenessPorts().node(),
+                                settings.intValue("cluster.join-port"),
+                                findProgram(settings.stringValue("tunnel.program"))),
+                        LocalTunnel::run,
+                        new TunnelFirewall(LocalTunnel::run, firewallPorts(settings, localAddress)));
+        tunnel.start();
+        new PeriodicTask("tunnel", "maintain the tunnel", tunnel::poll).start();
+        return tunnel;
+    }
+
+    /** WireGuard knows no names. Empty: this one is not known now. */
+    public static Optional<String> resolve(String host) {
+        try {
+            return Optional.of(InetAddress.getByName(HostAddress.withoutBrackets(host)).getHostAddress());
+        } catch (UnknownHostException _) {
+            return Optional.empty();
+        }
+    }
+
+    private static String findProgram(String configuredPath) {
+        return QemuSettings.findProgram(configuredPath, "wireguard-go").toString();
+    }
+
+    public static SystemTools.Result run(String input, List<String> command) {
+        return run(COMMAND_TIMEOUT, input, command);
+    }
+
+    private static SystemTools.Result run(Duration timeout, String input, List<String> command) {
+        var result = Tool.run(timeout, input, command);
+        return new SystemTools.Result(result.isSuccess(), result.output());
+    }
+
+    /** What would encrypt here. */
+    public static WireGuard detectWireGuard(String program) {
+        return WireGuard.detect(
+                (input, command) -> run(DETECTION_TIMEOUT, input, command), findProgram(program));
+    }
+
+    private static TunnelFirewall.Ports firewallPorts(NodeSettings settings, Supplier<String> localAddress) {
+        return new TunnelFirewall.Ports(
+                localAddress,
+                new TreeSet<>(
+                        List.of(
+                                settings.intValue("cluster.port"),
+                                settings.intValue("journal.port"),
+                                settings.livenessPorts().node(),
+                                settings.livenessPorts().replicas())),
+                settings.intValue("detour.port"),
+                new TreeSet<>(
+                        List.of(settings.intValue("cluster.join-port"), settings.endpoint().port())));
+    }
+}

@@ -1,0 +1,57 @@
+package dev.belay.node;
+
+import dev.belay.cluster.JournalFeed;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The journal's feed for who reads it from its beginning. A cluster forms once most voters run, and
+ * until then there is nothing to read: that is no failure, and nobody has to hear of it. After the
+ * first answer, failures are told.
+ */
+final class StartupRetryingFeed implements JournalFeed, AutoCloseable {
+    private final JournalFeed delegate;
+    private final Executor retryExecutor;
+    private volatile boolean shouldRetry = true;
+
+    StartupRetryingFeed(JournalFeed delegate, Duration retryDelay) {
+        this.delegate = delegate;
+        this.retryExecutor =
+                CompletableFuture.delayedExecutor(
+                        retryDelay.toMillis(), TimeUnit.MILLISECONDS, Thread::startVirtualThread);
+    }
+
+    @Override
+    public CompletionStage<List<Entry>> read(long from, int max) {
+        return delegate.read(from, max)
+                .thenApply(entries -> {
+                    shouldRetry = false;
+                    return entries;
+                })
+                .exceptionallyCompose(failure ->
+                        shouldRetry
+                                ? CompletableFuture.runAsync(() -> {}, retryExecutor)
+                                        .thenCompose(_ -> read(from, max))
+                                : CompletableFuture.failedStage(failure));
+    }
+
+    @Override
+    public long newestOffset() {
+        return delegate.newestOffset();
+    }
+
+    @Override
+    public Runnable onAppend(Runnable listener) {
+        return delegate.onAppend(listener);
+    }
+
+    /** The journal ends with this process, and does not come back. */
+    @Override
+    public void close() {
+        shouldRetry = false;
+    }
+}

@@ -1,0 +1,82 @@
+package dev.belay.qemu;
+
+import dev.belay.os.Sha256;
+import dev.belay.qemu.host.HostBoot;
+import dev.belay.qemu.host.KvmCheck;
+import dev.belay.qemu.host.QemuBuild;
+import dev.belay.qemu.host.QemuSettings;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Keeps guests off a KVM that QEMU would choose although it cannot run them. Thread-safe. */
+final class AcceleratorSelector {
+    private static final Logger log = LoggerFactory.getLogger(AcceleratorSelector.class);
+
+    private final QemuSettings settings;
+    private final Map<QemuBuild, Optional<String>> kvmFailureByBuild = new ConcurrentHashMap<>();
+
+    AcceleratorSelector(QemuSettings settings) {
+        this.settings = settings;
+    }
+
+    /** Returns the settings with the accelerator to use. Blocks while KVM is being tested. */
+    QemuSettings settings(QemuBuild build) {
+        return canEmulate() && kvmFailure(build).isPresent() ? settings.withAccel("tcg") : settings;
+    }
+
+    /** Returns why a KVM that is configured and opens does not work. Blocks likewise. */
+    Optional<String> kvmFailure(QemuBuild build) {
+        return settings.prefersKvm() && KvmCheck.canOpenDevice()
+                ? kvmFailureByBuild.computeIfAbsent(build, this::testKvm)
+                : Optional.empty();
+    }
+
+    private boolean canEmulate() {
+        return settings.accel().contains("tcg");
+    }
+
+    /** A success holds until the next boot, so that a restarted node can start VMs at once. */
+    private Optional<String> testKvm(QemuBuild build) {
+        var check = KvmCheck.of(settings.qemuBinary());
+        if (check.isEmpty()) {
+            log.info("KVM is used untested, because the test guest is not installed");
+            return Optional.empty();
+        }
+        try {
+            var successMarker =
+                    settings.runDir()
+                            .resolve(
+                                    "kvm-works-"
+                                            + Sha256.hex(HostBoot.currentId() + build).substring(0, 12));
+            if (Files.exists(successMarker)) {
+                return Optional.empty();
+            }
+            var failure = check.get().findFailure();
+            if (failure.isPresent() && !KvmCheck.isConclusive(failure.get())) {
+                log.error(
+                        "{}. The server may be overloaded, so VMs use KVM anyway. See belay doctor",
+                        failure.get());
+                return Optional.empty();
+            }
+            if (failure.isPresent()) {
+                log.error(
+                        "{}. {}. See belay doctor",
+                        failure.get(),
+                        canEmulate()
+                                ? "VMs run under emulation, which is many times slower"
+                                : "VMs will probably hang");
+                return failure;
+            }
+            Files.createDirectories(settings.runDir());
+            Files.writeString(successMarker, "");
+        } catch (IOException e) {
+            log.warn("Could not record the result of the KVM test", e);
+        }
+        return Optional.empty();
+    }
+}

@@ -1,0 +1,190 @@
+package dev.belay.qemu;
+
+import dev.belay.decision.backup.BackupJob;
+import dev.belay.decision.backup.BackupParameters;
+import dev.belay.model.RunRight;
+import dev.belay.model.VmName;
+import dev.belay.qemu.backup.Backup;
+import dev.belay.qemu.backup.BackupSource;
+import dev.belay.qemu.backup.OfflineSource;
+import dev.belay.qemu.backup.SnapshotSource;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.replica.GuestChannel;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicReference;
+
+/** Begins backups: one of a VM at a time, as two would need the same names. */
+final class BackupLauncher {
+    /** Each has threads that a target may hold up for ever. */
+    private static final int MAX_CONCURRENT_BACKUPS = 8;
+
+    /** Whoever asked waits a little longer than this. */
+    private static final Duration WORK_QUEUE_TIMEOUT = Duration.ofSeconds(3);
+
+    private final HypervisorContext context;
+    private final PairRegistry pairs;
+    private final Map<Backup, VmName> recentBackups = new ConcurrentHashMap<>();
+
+    BackupLauncher(HypervisorContext context, PairRegistry pairs) {
+        this.context = context;
+        this.pairs = pairs;
+    }
+
+    /** Whether a backup or resize holds the VM's disks, or retention is still to be applied. */
+    boolean isBusy(VmName vm) {
+        return context.vmsInBackupOrResize().contains(vm)
+                || recentBackups.entrySet().stream()
+                        .anyMatch(
+                                entry -> entry.getValue().equals(vm) && entry.getKey().isActive());
+    }
+
+    /**
+     * Runs on a thread of its own: all virtual ones together stand still with a few dead targets.
+     */
+    CompletionStage<GuestChannel> start(BackupJob job) {
+        var result = new CompletableFuture<GuestChannel>();
+        Thread.ofPlatform()
+                .daemon()
+                .name("back up " + job.disks().vm())
+                .start(() -> {
+                    try {
+                        result.complete(startBlocking(resolveSnapshotDirectory(job)));
+                    } catch (RuntimeException e) {
+                        result.completeExceptionally(e);
+                    }
+                });
+        return result;
+    }
+
+    private BackupJob resolveSnapshotDirectory(BackupJob job) {
+        var parameters = job.parameters();
+        if (!parameters.directory().startsWith(BackupParameters.DEFAULT_SNAPSHOT_DIRECTORY + "/")) {
+            return job;
+        }
+        var directory = context.settings().disksDir().toAbsolutePath().resolve(parameters.directory());
+        try {
+            Files.createDirectories(directory.resolveSibling(""));
+        } catch (IOException e) {
+            throw new HypervisorException("Cannot create " + e.getMessage(), true);
+        }
+        return new BackupJob(
+                new BackupParameters(
+                        directory.toString(), parameters.specification(), parameters.keep(), parameters.protectedDirectories()),
+                job.disks(),
+                job.history());
+    }
+
+    private GuestChannel startBlocking(BackupJob job) {
+        var vm = job.disks().vm();
+        if (context.vmsInBackupOrResize().size() >= MAX_CONCURRENT_BACKUPS) {
+            throw new HypervisorException(
+                    "%d backups are already running on that server; try again when one has finished"
+                            .formatted(MAX_CONCURRENT_BACKUPS),
+                    true);
+        }
+        if (!context.vmsInBackupOrResize().add(vm)) {
+            throw new HypervisorException(
+                    "a backup, snapshot or resize of '%s' is already in progress; wait for it to finish"
+                            .formatted(vm),
+                    false);
+        }
+        Runnable releaseDisks = () -> context.vmsInBackupOrResize().remove(vm);
+        var backup =
+                Backup.start(
+                        context.settings(),
+                        job,
+                        () ->
+                                switch (job.disks()) {
+                                    case BackupJob.InUse(var runRight) -> snapshotSource(runRight, releaseDisks);
+                                    case BackupJob.Offline disks -> offlineSource(disks, releaseDisks);
+                                },
+                        context.bulkQueue(),
+                        context.backups().guard(),
+                        releaseDisks);
+        recentBackups.keySet().removeIf(recentBackup -> !recentBackup.isActive());
+        recentBackups.put(backup, vm);
+        return backup.progressLines();
+    }
+
+    private BackupSource snapshotSource(RunRight runRight, Runnable releaseDisks) {
+        var replica =
+                context.replicas()
+                        .find(runRight)
+                        .filter(Replica::isRunning)
+                        .orElseThrow(() -> startingOrStoppingError(runRight.vm()));
+        BackupParameters.unsupportedReason(replica.manifest().spec())
+                .ifPresent(reason -> {
+                    throw new HypervisorException(reason, false);
+                });
+        return new SnapshotSource(
+                context.settings(), replica, action -> snapshotOnWorkQueue(runRight, action), releaseDisks);
+    }
+
+    private BackupSource offlineSource(BackupJob.Offline disks, Runnable releaseDisks) throws IOException {
+        var source = new AtomicReference<BackupSource>();
+        var _ =
+                context.workQueue()
+                        .tryRunExclusively(
+                                WORK_QUEUE_TIMEOUT,
+                                disks.vm(),
+                                () -> {
+                                    if (context.replicas().all().stream()
+                                            .noneMatch(replica ->
+                                                    replica.runRight().vm().equals(disks.vm())
+                                                            && replica.isRunningOrExitUnreported())) {
+                                        source.set(
+                                                new OfflineSource(
+                                                        context.diskCopies()
+                                                                .offlineFiles(disks.spec(), disks.diskHistory()),
+                                                        disks.spec().priority(),
+                                                        releaseDisks));
+                                    }
+                                });
+        return Optional.ofNullable(source.get()).orElseThrow(() -> startingOrStoppingError(disks.vm()));
+    }
+
+    private static HypervisorException startingOrStoppingError(VmName vm) {
+        return new HypervisorException(
+                "'%s' is starting or stopping; try again in a moment".formatted(vm), true);
+    }
+
+    /**
+     * Nothing of the VM's disks is made or taken away meanwhile. A half whose partner is silent may
+     * be about to write its newest bytes back, without waiting for a turn: what is taken then may
+     * be half of both.
+     */
+    private void snapshotOnWorkQueue(RunRight runRight, Runnable takeSnapshot) throws IOException {
+        boolean executed =
+                context.workQueue()
+                        .tryRunExclusively(
+                                WORK_QUEUE_TIMEOUT,
+                                runRight.vm(),
+                                () -> {
+                                    requireNoTakeover(runRight);
+                                    takeSnapshot.run();
+                                    requireNoTakeover(runRight);
+                                });
+        if (!executed) {
+            throw new HypervisorException(
+                    "'%s' is syncing or migrating; try again in a moment".formatted(runRight.vm()),
+                    true);
+        }
+    }
+
+    private void requireNoTakeover(RunRight runRight) {
+        if (pairs.find(runRight).filter(member -> !member.peerLoss().isTrusted()).isPresent()) {
+            throw new HypervisorException(
+                    "'%s' has just lost its peer server; try again in a moment"
+                            .formatted(runRight.vm()),
+                    true);
+        }
+    }
+}

@@ -1,0 +1,154 @@
+package dev.belay.qemu;
+
+import dev.belay.decision.status.Concern;
+import dev.belay.job.ProgressLine;
+import dev.belay.job.ProgressJob;
+import dev.belay.job.ProgressChannel;
+import dev.belay.model.RunRight;
+import dev.belay.os.TimeMark;
+import dev.belay.os.Await;
+import dev.belay.qemu.pair.DiskVerification;
+import dev.belay.qemu.pair.ChecksumProvider;
+import dev.belay.qemu.pair.PairMember;
+import dev.belay.replica.GuestChannel;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Runs this server's part of {@code belay vm verify}, once per VM at a time. */
+final class DiskVerificationRunner {
+    private static final Logger log = LoggerFactory.getLogger(DiskVerificationRunner.class);
+
+    /** How long a repair waits while no resync is running. */
+    private static final Duration RESYNC_START_TIMEOUT = Duration.ofMinutes(2);
+
+    private static final Duration LOSS_DETECTION_TIMEOUT = Duration.ofSeconds(2);
+
+    private final HypervisorContext context;
+    private final PairRegistry pairs;
+
+    DiskVerificationRunner(HypervisorContext context, PairRegistry pairs) {
+        this.context = context;
+        this.pairs = pairs;
+    }
+
+    /** Call it in the VM's turn. */
+    GuestChannel start(RunRight runRight, boolean repair) throws IOException {
+        var member =
+                pairs.find(runRight)
+                        .filter(candidate ->
+                                candidate.state().isSecondary()
+                                        ? candidate.peerLoss().isTrusted()
+                                        : candidate.writesToBothCopies())
+                        .orElseThrow(() ->
+                                new HypervisorException(
+                                        "VM '%s' has just lost its second disk copy"
+                                                .formatted(runRight.vm()),
+                                        false));
+        var job = new ProgressJob(() -> {});
+        if (member.state().isSecondary()) {
+            ChecksumProvider.offerForVerification(context.settings(), member);
+            job.close();
+        } else if (context.vmsInVerification().add(runRight.vm())) {
+            job.start("verify-" + runRight.vm(), _ -> run(member, repair, job));
+        } else {
+            throw new HypervisorException(
+                    "VM '%s' is already being verified".formatted(runRight.vm()), false);
+        }
+        return new ProgressChannel(job);
+    }
+
+    /** Returns a problem for each VM on this server whose copies are known to differ. */
+    List<Concern> concerns() {
+        return context.replicas().all().stream()
+                .flatMap(replica -> pairs.find(replica.runRight()).stream())
+                .filter(DiskVerification::hasDifferences)
+                .map(member -> differenceConcern(member.replica().runRight(), member.state().peer()))
+                .toList();
+    }
+
+    private static Concern differenceConcern(RunRight primary, RunRight peer) {
+        return Concern.notice(
+                Concern.copiesDifferId(primary.vm()),
+                Concern.Kind.COMPONENT,
+                "The disk copies of %s differ".formatted(primary.vm()),
+                "After a failover to %s, the guest would find different data."
+                        .formatted(peer.server()),
+                "To repair from the copy on %s, run: belay vm verify %s"
+                        .formatted(primary.server(), primary.vm()));
+    }
+
+    private void run(PairMember member, boolean repair, ProgressJob job) {
+        var vm = member.replica().runRight().vm();
+        ProgressLine result;
+        try {
+            result = ProgressLine.succeeded(verify(member, repair, job));
+        } catch (IOException | RuntimeException e) {
+            log.warn("Verification of {} failed", vm, e);
+            result = ProgressLine.failed(describeFailure(member, e, job));
+        } finally {
+            context.vmsInVerification().remove(vm);
+        }
+        job.send(result);
+    }
+
+    /** A read fails a moment before the loss of its copy is noticed. */
+    private String describeFailure(PairMember member, Exception failure, ProgressJob job) {
+        boolean replicationWasInterrupted =
+                !job.isCanceled()
+                        && Await.until(
+                                LOSS_DETECTION_TIMEOUT,
+                                () -> !member.replica().isRunning() || !member.writesToBothCopies());
+        return replicationWasInterrupted
+                ? "replication was interrupted, because the VM was powered off, failed over or lost a disk copy. Try again when the VM is protected"
+                : String.valueOf(failure.getMessage());
+    }
+
+    private Map<String, Object> verify(PairMember member, boolean repair, ProgressJob job) throws IOException {
+        var runRight = member.replica().runRight();
+        var verification = new DiskVerification(context.settings(), member, job::isCanceled);
+        var differingBytesByDisk = verification.compare(context.bulkQueue(), job.reporter());
+        boolean copiesDiffer = differingBytesByDisk.values().stream().anyMatch(count -> count > 0);
+        if (copiesDiffer) {
+            log.warn("The disk copies of {} differ. Bytes per disk: {}", runRight.vm(), differingBytesByDisk);
+        }
+        if (copiesDiffer && repair) {
+            context.workQueue().runStepExclusively(runRight.vm(), verification::markPeerOutdated);
+            job.send(
+                    ProgressLine.ofWarning(
+                            "the copies differ; the VM is unprotected until the resync completes"));
+            job.reporter().reportPercent(95);
+        } else if (copiesDiffer) {
+            context.workQueue().runStepExclusively(runRight.vm(), verification::recordDifferences);
+        }
+        return Map.of(
+                "server",
+                runRight.server().value(),
+                "peer",
+                member.state().peer().server().value(),
+                "differingBytes",
+                differingBytesByDisk,
+                "repaired",
+                copiesDiffer && repair && awaitResync(member, job));
+    }
+
+    private boolean awaitResync(PairMember previousMember, ProgressJob job) {
+        var idleSince = TimeMark.now();
+        while (!job.isCanceled() && previousMember.replica().isRunning() && Await.sleepMillis(100)) {
+            var newMember = pairs.find(previousMember.replica().runRight()).filter(member -> member != previousMember);
+            if (newMember.filter(PairMember::writesToBothCopies).isPresent()) {
+                return true;
+            }
+            if (newMember.isPresent()) {
+                idleSince = TimeMark.now();
+            } else if (idleSince.isOlderThan(RESYNC_START_TIMEOUT)) {
+                break;
+            }
+        }
+        return false;
+    }
+}

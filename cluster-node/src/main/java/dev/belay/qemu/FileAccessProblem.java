@@ -1,0 +1,103 @@
+package dev.belay.qemu;
+
+import dev.belay.os.Tool;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFileAttributes;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Says why this node cannot read a file that a specification names, and what to do. */
+final class FileAccessProblem {
+    private static final List<Path> PER_PROCESS_PATHS =
+            List.of(Path.of("/proc"), Path.of("/dev/fd"), Path.of("/dev/stdin"));
+
+    /** The bits of a file's mode that tell its kind, and those of a disk. */
+    private static final int FILE_TYPE_MASK = 0xF000;
+
+    private static final int BLOCK_DEVICE_TYPE = 0x6000;
+
+    private FileAccessProblem() {}
+
+    /**
+     * @param description the file is, with an article
+     * @return empty: it can be read
+     */
+    static Optional<String> of(String description, Path file) {
+        var subject = description + " " + Tool.shellQuote(file.toString());
+        if (PER_PROCESS_PATHS.stream().anyMatch(file.normalize()::startsWith)) {
+            return Optional.of(
+                    subject
+                            + " is a per-process path that the node cannot use. Save the data to a regular file and specify that file.");
+        }
+        if (!Files.exists(file)) {
+            return Optional.of(subject + explainMissing(file));
+        }
+        if (Files.isDirectory(file)) {
+            return Optional.of(subject + " is a directory. Specify a file.");
+        }
+        if (!Files.isRegularFile(file) && !isBlockDevice(file)) {
+            return Optional.of(
+                    subject
+                            + " is a pipe or other special file. Save its contents to a regular file.");
+        }
+        return Files.isReadable(file)
+                ? Optional.empty()
+                : Optional.of(
+                        "%s is not readable by this node: it is owned by %s. Grant read access: chmod a+r %s. In a container, you can add the DAC_OVERRIDE capability instead."
+                                .formatted(subject, describeOwner(file), Tool.shellQuote(file.toString())));
+    }
+
+    private static boolean isBlockDevice(Path file) {
+        try {
+            return ((Integer) Files.getAttribute(file, "unix:mode") & FILE_TYPE_MASK) == BLOCK_DEVICE_TYPE;
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    private static String explainMissing(Path file) {
+        var inaccessibleAncestor =
+                Stream.iterate(file.getParent(), directory -> directory != null, Path::getParent)
+                        .filter(Files::isDirectory)
+                        .findFirst()
+                        .filter(directory -> !Files.isExecutable(directory));
+        if (inaccessibleAncestor.isPresent()) {
+            return " is not accessible to this node: %s is owned by %s. Grant access: chmod a+x %s"
+                    .formatted(
+                            inaccessibleAncestor.get(), describeOwner(inaccessibleAncestor.get()), Tool.shellQuote(inaccessibleAncestor.get().toString()));
+        }
+        if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
+            return " is a symlink to %s, which does not exist on this server."
+                    .formatted(linkTarget(file));
+        }
+        var name = file.toString();
+        return !name.strip().equals(name) && Files.exists(Path.of(name.strip()))
+                ? " does not exist on this server. Remove the trailing space from the path."
+                : " does not exist on this server.";
+    }
+
+    private static String linkTarget(Path link) {
+        try {
+            return Files.readSymbolicLink(link).toString();
+        } catch (IOException e) {
+            return "an unknown target";
+        }
+    }
+
+    private static String describeOwner(Path file) {
+        try {
+            var attributes = Files.readAttributes(file, PosixFileAttributes.class);
+            return "user %s with mode %s"
+                    .formatted(
+                            attributes.owner().getName(),
+                            PosixFilePermissions.toString(attributes.permissions()));
+        } catch (IOException e) {
+            return "another user";
+        }
+    }
+}

@@ -1,0 +1,68 @@
+package dev.belay.qemu;
+
+import dev.belay.backup.LocalBackupStore;
+import dev.belay.cluster.PeerQemuBuilds;
+import dev.belay.model.VmName;
+import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.network.PacketFilter;
+import dev.belay.qemu.network.TapNames;
+import dev.belay.qemu.replica.ReplicaCleaner;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.IntSupplier;
+
+/**
+ * What starting, ending, pairing and looking have in common on one server.
+ *
+ * @param vmsInBackupOrResize VMs of which a backup is on its way
+ * @param vmsInVerification VMs whose disk copies are being compared
+ */
+record HypervisorContext(
+        QemuSettings settings,
+        QemuInstallation configuredInstallation,
+        SpecCheck specCheck,
+        TapNames tapNames,
+        PacketFilter packetFilter,
+        DiskCopyFiles diskCopies,
+        ReplicaCleaner cleaner,
+        GrantedLeases leases,
+        VmWorkQueue workQueue,
+        BulkQueue bulkQueue,
+        ReplicaRegistry replicas,
+        QemuInstallations installations,
+        Set<VmName> vmsInBackupOrResize,
+        Set<VmName> vmsInVerification,
+        LocalBackupStore backups,
+        LocalImageStore images,
+        Confinement confinement,
+        IntSupplier clusterVersion) {
+    static HypervisorContext of(QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion) {
+        var tapNames = TapNames.of(settings);
+        var packetFilter = new PacketFilter(tapNames.table(), settings.killBudget());
+        var diskCopies = new DiskCopyFiles(settings);
+        var configuredInstallation = new QemuInstallation(settings);
+        var replicas = new ReplicaRegistry();
+        var bulkQueue = new BulkQueue();
+        return new HypervisorContext(
+                settings,
+                configuredInstallation,
+                new SpecCheck(configuredInstallation),
+                tapNames,
+                packetFilter,
+                diskCopies,
+                new ReplicaCleaner(packetFilter, diskCopies, settings.runDir()),
+                new GrantedLeases(settings.killBudget()),
+                new VmWorkQueue(),
+                bulkQueue,
+                replicas,
+                new QemuInstallations(configuredInstallation, peerBuilds, replicas, clusterVersion),
+                ConcurrentHashMap.newKeySet(),
+                ConcurrentHashMap.newKeySet(),
+                new LocalBackupStore(StartupCopyTracker.admissionControl(bulkQueue, 0, "backup verifications")),
+                new LocalImageStore(settings, bulkQueue),
+                new Confinement(settings, clusterVersion),
+                clusterVersion);
+    }
+}

@@ -1,0 +1,220 @@
+package dev.belay.qemu;
+
+import dev.belay.job.ProgressLine;
+import dev.belay.job.ProgressJob;
+import dev.belay.model.ByteCount;
+import dev.belay.model.ClusterImage;
+import dev.belay.model.Firmware;
+import dev.belay.os.TimeMark;
+import dev.belay.os.Tool;
+import dev.belay.qemu.disk.BootLayout;
+import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.disk.QemuImg;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.image.ImageSourceInspector;
+import dev.belay.qemu.image.ImageSourceInspector.Source;
+import dev.belay.qemu.image.QemuImgCommand;
+import dev.belay.replica.HypervisorException;
+import dev.belay.replica.ImageStore.Registrar;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes an image of the cluster of somebody's file. If its job is canceled, nothing of it is left.
+ */
+final class ImageFileImport {
+    private static final Logger log = LoggerFactory.getLogger(ImageFileImport.class);
+
+    /** What is left of the hundred is for the sum. */
+    private static final int CONVERSION_PERCENT = 80;
+
+    /** If measuring a file takes longer, a lack of space is reported in the stream instead. */
+    private static final Duration MAX_RESPONSE_DELAY = Duration.ofSeconds(10);
+
+    private final QemuSettings settings;
+    private final LocalImageStore images;
+    private final String name;
+    private final Path file;
+    private final Registrar admission;
+    private final ProgressJob job;
+    private boolean hasStarted;
+
+    ImageFileImport(
+            QemuSettings settings,
+            LocalImageStore images,
+            String name,
+            Path file,
+            Registrar admission,
+            ProgressJob job) {
+        this.settings = settings;
+        this.images = images;
+        this.name = name;
+        this.file = file;
+        this.admission = admission;
+        this.job = job;
+    }
+
+    /**
+     * Returns when there is an image, or nothing of it.
+     *
+     * @param onStarted gets the job once it is known that the file can become one. Otherwise this
+     *     fails with what is wrong
+     * @param clientTimeout if nobody reads the job by then, whoever asked was told that it failed
+     */
+    void run(Consumer<ProgressJob> onStarted, Duration clientTimeout)
+            throws IOException, InterruptedException {
+        var problem = FileAccessProblem.of("The file", file);
+        if (problem.isPresent()) {
+            throw new HypervisorException(
+                    "%s The path was checked on server %s."
+                            .formatted(problem.get(), settings.serverName()),
+                    false);
+        }
+        var inspector = new ImageSourceInspector(settings);
+        var source = inspector.inspect(file);
+        var partialFile = images.newPartialFile();
+        var startTime = TimeMark.now();
+        try {
+            long neededBytes =
+                    inspector.neededBytes(
+                            source,
+                            _ -> {
+                                throwIfCanceled();
+                                if (startTime.isOlderThan(MAX_RESPONSE_DELAY)) {
+                                    notifyStarted(onStarted);
+                                }
+                            });
+            images.requireFreeSpace(neededBytes);
+            notifyStarted(onStarted);
+            if (!job.awaitReader(clientTimeout)) {
+                throw new HypervisorException("Timed out waiting for the client.", false);
+            }
+            inspector.requireComplete(source, _ -> throwIfCanceled());
+            commitAndRegister(partialFile, source, waitInQueueAndWrite(source, neededBytes, partialFile));
+        } catch (IOException | RuntimeException e) {
+            if (!hasStarted) {
+                throw e;
+            }
+            log.warn("Could not create image '{}' from {}", name, file, e);
+            job.send(ProgressLine.failed(String.valueOf(e.getMessage())));
+        } finally {
+            images.discardPartialFile(partialFile);
+        }
+    }
+
+    private void notifyStarted(Consumer<ProgressJob> onStarted) {
+        if (!hasStarted) {
+            hasStarted = true;
+            onStarted.accept(job);
+        }
+    }
+
+    private WrittenImage waitInQueueAndWrite(Source source, long neededBytes, Path partialFile) throws IOException {
+        try (var _ =
+                images.bulkQueue()
+                        .enterIfLarge(
+                                neededBytes,
+                                BulkQueue.Urgency.BACKGROUND,
+                                0,
+                                "imports",
+                                runningJobs -> {
+                                    throwIfCanceled();
+                                    job.reporter().reportWaiting(runningJobs);
+                                })) {
+            return write(source, neededBytes, partialFile);
+        }
+    }
+
+    /** Reports a phase that takes the job from one percentage to another. */
+    private void reportProgress(int fromPercent, int toPercent, long doneBytes, long totalBytes) {
+        throwIfCanceled();
+        var count = new ByteCount(doneBytes, totalBytes);
+        if (fromPercent == 0) {
+            images.recheckFreeSpace(count); // Only the first phase writes.
+        }
+        job.reporter().reportBytes(fromPercent + count.percent() * (toPercent - fromPercent) / 100, doneBytes, totalBytes);
+    }
+
+    private WrittenImage write(Source source, long neededBytes, Path partialFile) throws IOException {
+        if (source.iso()) {
+            return copyIso(source, partialFile);
+        }
+        Files.createFile(partialFile);
+        var result =
+                QemuImgCommand.convert(settings)
+                        .withLowPriority()
+                        .withDirectWrites(DiskFiles.supportsDirectIo(partialFile))
+                        .with("-f", source.format(), "-O", "qcow2")
+                        .with(file.toString(), partialFile.toString())
+                        .toTool()
+                        .run(status -> reportProgress(0, CONVERSION_PERCENT, status.processedBytes(neededBytes), neededBytes));
+        if (!result.isSuccess()) {
+            throw new HypervisorException(
+                    "Cannot convert %s: %s"
+                            .formatted(Tool.shellQuote(file.toString()), result.errorMessage()),
+                    false);
+        }
+        return WrittenImage.of(partialFile, progress -> reportProgress(CONVERSION_PERCENT, 100, progress.done(), progress.total()));
+    }
+
+    private WrittenImage copyIso(Source iso, Path partialFile) throws IOException {
+        try (var in = Files.newInputStream(file)) {
+            var written =
+                    WrittenImage.copy(
+                            in,
+                            partialFile,
+                            iso.totalFileBytes(),
+                            doneBytes -> reportProgress(0, 100, doneBytes, iso.totalFileBytes()));
+            if (written.bytes() != iso.totalFileBytes()) {
+                throw new HypervisorException(
+                        "The file %s changed while it was being copied (original size: %d bytes). Try again when nothing is writing to it."
+                                .formatted(Tool.shellQuote(file.toString()), iso.totalFileBytes()),
+                        false);
+            }
+            return written;
+        }
+    }
+
+    private void throwIfCanceled() {
+        if (job.isCanceled()) {
+            throw new HypervisorException("The image import was canceled.", false);
+        }
+    }
+
+    private void commitAndRegister(Path partialFile, Source source, WrittenImage written) throws IOException {
+        var image =
+                new ClusterImage(
+                        name,
+                        written.checksum(),
+                        source.iso(),
+                        written.bytes(),
+                        Math.toIntExact(Math.ceilDiv(source.virtualSize(), QemuImg.MIB)));
+        throwIfCanceled();
+        // The same image may be here already, and in use.
+        boolean isNew = !Files.exists(images.paths().file(image));
+        images.commit(partialFile, image);
+        var refusal = admission.register(image);
+        if (refusal.isPresent()) {
+            if (isNew) {
+                images.delete(image);
+            }
+            throw new HypervisorException(refusal.get(), false);
+        }
+        var mismatch =
+                source.iso()
+                        ? Optional.<String>empty()
+                        : BootLayout.of(settings, images.paths().file(image).toString(), "qcow2")
+                                .mismatch(Firmware.BIOS);
+        job.send(
+                ProgressLine.succeeded(Map.of("server", settings.serverName(), "name", name))
+                        .withWarning(mismatch.map(reason -> "This image " + reason)));
+    }
+}

@@ -1,0 +1,340 @@
+package dev.belay.qemu;
+
+import dev.belay.job.ImageJobs;
+import dev.belay.job.ProgressJob;
+import dev.belay.model.ByteCount;
+import dev.belay.model.ClusterImage;
+import dev.belay.os.DurableFile;
+import dev.belay.os.TimeMark;
+import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.qemu.disk.ImagePaths;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.replica.GuestChannel;
+import dev.belay.replica.HypervisorException;
+import dev.belay.replica.ImageStore;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * {@link ImageStore} in a folder beside the disks. A file there gets the name by which VMs find it
+ * when all of its bytes are on the disk, so no VM starts with half an image.
+ */
+final class LocalImageStore implements ImageJobs {
+    private static final Logger log = LoggerFactory.getLogger(LocalImageStore.class);
+    private static final String PARTIAL_SUFFIX = ".unfinished";
+    private static final String DAMAGED_SUFFIX = ".damaged";
+
+    /** Somebody may just be making a VM of an image that somebody else has removed. */
+    private static final Duration UNUSED_RETENTION = Duration.ofMinutes(1);
+
+    /** The journal may lie on the same disk, and guests write to it. */
+    private static final long MIN_FREE_BYTES = 1L << 30;
+
+    private static final int MAX_CONCURRENT_SENDS = 2;
+
+    /** Includes the images that wait in the queue, and leaves room for all finished uploads. */
+    private static final int MAX_CONCURRENT_IMPORTS = 8;
+
+    /** The folder for images of an earlier cluster. Their names have their sums, so all fit in. */
+    private static final String PREVIOUS_CLUSTER_DIRECTORY = "before-this-cluster";
+
+    /** Whoever asks for an image listens at once, unless the answer came too late for them. */
+    private static final Duration CLIENT_TIMEOUT = Duration.ofSeconds(30);
+
+    private final QemuSettings settings;
+    private final ToLongFunction<Path> freeBytes;
+    private final BulkQueue bulkQueue;
+    private final ImagePaths paths;
+    private final Semaphore sendPermits = new Semaphore(MAX_CONCURRENT_SENDS);
+    private final Semaphore importPermits = new Semaphore(MAX_CONCURRENT_IMPORTS);
+
+    /** Files that are being written. Those of earlier processes are not among them. */
+    private final Set<Path> activePartialFiles = ConcurrentHashMap.newKeySet();
+
+    /** Since when nobody needs a file. */
+    private final Map<Path, TimeMark> unusedSince = new ConcurrentHashMap<>();
+
+    private final Map<String, String> missingReasons = new ConcurrentHashMap<>();
+
+    LocalImageStore(QemuSettings settings, BulkQueue bulkQueue) {
+        this(settings, bulkQueue, directory -> directory.toFile().getUsableSpace());
+    }
+
+    /**
+     * @param freeBytes tells how many bytes are free where a folder lies
+     */
+    LocalImageStore(QemuSettings settings, BulkQueue bulkQueue, ToLongFunction<Path> freeBytes) {
+        this.bulkQueue = bulkQueue;
+        this.settings = settings;
+        this.freeBytes = freeBytes;
+        this.paths = ImagePaths.of(settings);
+    }
+
+    BulkQueue bulkQueue() {
+        return bulkQueue;
+    }
+
+    ImagePaths paths() {
+        return paths;
+    }
+
+    @Override
+    public Map<String, String> problems() {
+        return Map.copyOf(missingReasons);
+    }
+
+    // --- Made here -----------------------------------------------------------------------------
+
+    /** Uses a thread of its own, as the file may lie on storage that hangs. */
+    @Override
+    public CompletionStage<ProgressJob> add(String name, String file, Registrar admission) {
+        if (!importPermits.tryAcquire()) {
+            return CompletableFuture.failedFuture(
+                    new HypervisorException(
+                            "Server %s is already importing %d images. Try again when one has finished."
+                                    .formatted(settings.serverName(), MAX_CONCURRENT_IMPORTS),
+                            false));
+        }
+        var startedJob = new CompletableFuture<ProgressJob>();
+        ProgressJob.Task task =
+                job -> {
+                    try {
+                        new ImageFileImport(settings, this, name, Path.of(file), admission, job)
+                                .run(startedJob::complete, CLIENT_TIMEOUT);
+                    } catch (IOException e) {
+                        log.warn("Could not import {} as an image", file, e);
+                        startedJob.completeExceptionally(
+                                new HypervisorException(
+                                        "The file %s cannot be read: %s".formatted(file, e),
+                                        false));
+                    } catch (RuntimeException e) {
+                        startedJob.completeExceptionally(e);
+                    } finally {
+                        importPermits.release();
+                    }
+                };
+        new ProgressJob(() -> {}).start("add image " + name, task);
+        return startedJob;
+    }
+
+    // --- Between servers -----------------------------------------------------------------------
+
+    @Override
+    public CompletionStage<GuestChannel> read(ClusterImage image) {
+        return VmWorkQueue.runInBackground(
+                "send the image " + image.name(),
+                () -> {
+                    if (!verifySizeOrQuarantine(image)) {
+                        throw new HypervisorException("it does not have the image either", true);
+                    }
+                    if (!sendPermits.tryAcquire()) {
+                        throw new HypervisorException("it is busy sending other images", true);
+                    }
+                    try {
+                        return new ThrottledImageChannel(paths.file(image), sendPermits::release);
+                    } catch (IOException | RuntimeException e) {
+                        sendPermits.release();
+                        throw e;
+                    }
+                });
+    }
+
+    @Override
+    public void receive(ClusterImage image, InputStream in) throws IOException {
+        var partialFile = newPartialFile();
+        try {
+            requireFreeSpace(image.bytes());
+            var written =
+                    WrittenImage.copy(
+                            in,
+                            partialFile,
+                            image.bytes(),
+                            doneBytes -> {
+                                var progress = new ByteCount(doneBytes, image.bytes());
+                                recheckFreeSpace(progress);
+                                missingReasons.put(
+                                        image.reference(),
+                                        "%d%% transferred (%s)"
+                                                .formatted(progress.percent(), progress.text()));
+                            });
+            if (written.bytes() != image.bytes() || !written.checksum().equals(image.checksum())) {
+                throw new IOException(
+                        "the received data does not match the image: %d of %d bytes, checksum %s"
+                                .formatted(written.bytes(), image.bytes(), written.checksum()));
+            }
+            commit(partialFile, image);
+            log.info("Image {} is now available on this server", image.name());
+        } catch (IOException | RuntimeException e) {
+            missingReasons.put(image.reference(), String.valueOf(e.getMessage()));
+            throw e;
+        } finally {
+            discardPartialFile(partialFile);
+        }
+    }
+
+    // --- Files ---------------------------------------------------------------------------------
+
+    /** A name for a file that nobody takes away while it is being written. */
+    Path newPartialFile() throws IOException {
+        Files.createDirectories(paths.root());
+        var partialFile = paths.root().resolve(UUID.randomUUID() + PARTIAL_SUFFIX);
+        activePartialFiles.add(partialFile);
+        return partialFile;
+    }
+
+    /**
+     * Looks again while a file is being written: guests write to the same disk, and so does whoever
+     * makes another image.
+     */
+    void recheckFreeSpace(ByteCount written) {
+        requireFreeSpace(written.percent() < 100 ? written.total() / 100 : 0);
+    }
+
+    void requireFreeSpace(long bytes) {
+        long free = freeBytes.applyAsLong(paths.root());
+        if (free < bytes + MIN_FREE_BYTES) {
+            throw new HypervisorException(
+                    "The image needs %d MiB in %s on server %s, but only %d MiB are free, of which %d MiB are reserved. Free up space."
+                            .formatted(
+                                    bytes >> 20,
+                                    paths.root(),
+                                    settings.serverName(),
+                                    free >> 20,
+                                    MIN_FREE_BYTES >> 20),
+                    true);
+        }
+    }
+
+    /** From here on VMs find it, also after a power cut. */
+    void commit(Path partialFile, ClusterImage image) throws IOException {
+        // The same bytes may have lain here before, and been needed by nobody.
+        unusedSince.remove(paths.file(image));
+        Files.move(partialFile, paths.file(image), StandardCopyOption.ATOMIC_MOVE);
+        DurableFile.force(paths.root());
+        Files.deleteIfExists(Path.of(paths.file(image) + DAMAGED_SUFFIX));
+        missingReasons.put(image.reference(), "");
+    }
+
+    /** Takes away what is left of an unfinished file. */
+    void discardPartialFile(Path partialFile) throws IOException {
+        Files.deleteIfExists(partialFile);
+        activePartialFiles.remove(partialFile);
+    }
+
+    /** The cluster does not take it. */
+    void delete(ClusterImage image) throws IOException {
+        Files.deleteIfExists(paths.file(image));
+        missingReasons.remove(image.reference());
+    }
+
+    /**
+     * Sets aside images of an earlier cluster: this one's journal does not know them, so they would
+     * be deleted. The folder itself may be a disk of its own, and stays.
+     */
+    void archivePreviousClusterImages() throws IOException {
+        if (!Files.isDirectory(paths.root())) {
+            return;
+        }
+        var archiveDirectory = paths.root().resolve(PREVIOUS_CLUSTER_DIRECTORY);
+        for (var file : files()) {
+            var name = file.getFileName().toString();
+            if (ClusterImage.isReference(name) && !missingReasons.containsKey(name)) {
+                Files.createDirectories(archiveDirectory);
+                Files.move(file, archiveDirectory.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+                log.info("Image {} from a previous cluster was moved to {}", name, archiveDirectory);
+            }
+        }
+        DurableFile.force(paths.root());
+    }
+
+    private List<Path> files() throws IOException {
+        try (var entries = Files.list(paths.root())) {
+            return entries.collect(Collectors.toList());
+        }
+    }
+
+    private boolean verifySizeOrQuarantine(ClusterImage image) throws IOException {
+        var file = paths.file(image);
+        if (!Files.exists(file)) {
+            return false;
+        }
+        long bytes = Files.size(file);
+        if (bytes != image.bytes()) {
+            // Set aside, because no other server may have a better copy.
+            var damagedFile = Files.move(file, Path.of(file + DAMAGED_SUFFIX), StandardCopyOption.ATOMIC_MOVE);
+            log.warn(
+                    "{} has {} bytes instead of {}: fetching the image again",
+                    damagedFile,
+                    bytes,
+                    image.bytes());
+        }
+        return bytes == image.bytes();
+    }
+
+    @Override
+    public List<ClusterImage> reconcile(List<ClusterImage> images, Supplier<Set<String>> referencedImages)
+            throws IOException {
+        var missing = new ArrayList<ClusterImage>();
+        var imagesByReference = new HashMap<String, ClusterImage>();
+        for (var image : images) {
+            imagesByReference.put(image.reference(), image);
+            if (verifySizeOrQuarantine(image)) {
+                missingReasons.put(image.reference(), "");
+            } else {
+                missing.add(image);
+                missingReasons.merge(
+                        image.reference(),
+                        "not transferred yet",
+                        (previous, next) -> previous.isEmpty() ? next : previous);
+            }
+        }
+        missingReasons.keySet().retainAll(imagesByReference.keySet());
+        if (Files.isDirectory(paths.root())) {
+            removeUnused(imagesByReference.keySet(), referencedImages);
+        }
+        return missing;
+    }
+
+    private void removeUnused(Set<String> registeredImages, Supplier<Set<String>> referencedImages) throws IOException {
+        for (var file : files()) {
+            var name = file.getFileName().toString();
+            if (name.matches("[0-9a-f-]{36}" + Pattern.quote(PARTIAL_SUFFIX))) {
+                if (!activePartialFiles.contains(file)) {
+                    Files.deleteIfExists(file);
+                }
+            } else if (registeredImages.contains(name)) {
+                unusedSince.remove(file);
+            } else if (ClusterImage.isReference(name)
+                    && hasRetentionExpired(file)
+                    && !referencedImages.get().contains(name)) {
+                Files.deleteIfExists(file);
+                unusedSince.remove(file);
+                log.info("Image {} is no longer needed and was removed from this server", name);
+            }
+        }
+    }
+
+    private boolean hasRetentionExpired(Path file) {
+        return unusedSince.computeIfAbsent(file, _ -> TimeMark.now()).isOlderThan(UNUSED_RETENTION);
+    }
+}

@@ -1,0 +1,347 @@
+package dev.belay.qemu;
+
+import dev.belay.decision.SyncStage;
+import dev.belay.decision.VmInput.Timing;
+import dev.belay.decision.cluster.TransferProgress;
+import dev.belay.model.Epoch;
+import dev.belay.model.PairAddress;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import dev.belay.model.VmName;
+import dev.belay.qemu.host.LapTimer;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.network.PacketFilter;
+import dev.belay.qemu.pair.PrimaryDetacher;
+import dev.belay.qemu.pair.LockstepSync;
+import dev.belay.qemu.pair.CopyTimeEstimator;
+import dev.belay.qemu.pair.BorrowerMigration;
+import dev.belay.qemu.pair.MigrationSource;
+import dev.belay.qemu.pair.MirrorSync;
+import dev.belay.qemu.pair.PairMember;
+import dev.belay.qemu.pair.PairState;
+import dev.belay.qemu.pair.SyncContext;
+import dev.belay.qemu.pair.SyncTicket;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
+import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Raises: brings a running replica together with one on another server (a second copy in lockstep,
+ * a mirror of its disks, or where it migrates to), and undoes what failed. Whoever calls does so
+ * for one VM at a time, except where it says otherwise.
+ */
+final class PairSyncManager {
+    private static final Logger log = LoggerFactory.getLogger(PairSyncManager.class);
+
+    private final QemuSettings settings;
+    private final PacketFilter packetFilter;
+    private final PairRegistry pairs;
+
+    /** The deadline of a right's lease; fails when it is over. */
+    private final ToLongFunction<RunRight> leaseDeadline;
+
+    /** By the secondary, which is used for one raise only. */
+    private final Map<RunRight, Sync> syncs = new ConcurrentHashMap<>();
+
+    /** Secondaries that were let go: nobody is raised with them again. */
+    private final Set<RunRight> retiredSecondaries = ConcurrentHashMap.newKeySet();
+
+    PairSyncManager(QemuSettings settings, PacketFilter packetFilter, PairRegistry pairs, ToLongFunction<RunRight> leaseDeadline) {
+        this.settings = settings;
+        this.packetFilter = packetFilter;
+        this.pairs = pairs;
+        this.leaseDeadline = leaseDeadline;
+    }
+
+    /** One raise, going on or over, which a stop or the pair's end must be able to overtake. */
+    static final class Sync {
+        private final RunRight primary;
+        private final RunRight secondary;
+        private final CompletableFuture<List<Timing>> result = new CompletableFuture<>();
+        private final CopyTimeEstimator timeEstimator = new CopyTimeEstimator();
+        private volatile boolean aborted;
+
+        private Sync(RunRight primary, RunRight secondary) {
+            this.primary = primary;
+            this.secondary = secondary;
+        }
+
+        RunRight primary() {
+            return primary;
+        }
+
+        RunRight secondary() {
+            return secondary;
+        }
+
+        CompletableFuture<List<Timing>> result() {
+            return result;
+        }
+
+        private void throwIfAborted() {
+            if (aborted) {
+                throw new HypervisorException("canceled by a newer request", false);
+            }
+        }
+    }
+
+    /** A raise to be done now; empty: it is known, and {@link #resultOf} it answers. Any thread. */
+    Optional<Sync> tryRegister(RunRight primary, RunRight secondary) {
+        if (isRunningOnMirrorDisks(primary)) {
+            // It became its mirror, or did not get the guest the last time.
+            syncs.computeIfPresent(
+                    secondary, (_, previous) -> previous.result.isDone() ? null : previous);
+        }
+        syncs.values()
+                .removeIf(previous ->
+                        previous.primary.vm().equals(primary.vm())
+                                && !previous.secondary.equals(secondary)
+                                && previous.result.isDone());
+        if (retiredSecondaries.contains(secondary)) {
+            return Optional.empty();
+        }
+        var sync = new Sync(primary, secondary);
+        return syncs.putIfAbsent(secondary, sync) == null ? Optional.of(sync) : Optional.empty();
+    }
+
+    private boolean isRunningOnMirrorDisks(RunRight primary) {
+        return pairs.find(primary).filter(PairMember::isBorrowing).isPresent();
+    }
+
+    CompletableFuture<List<Timing>> resultOf(RunRight secondary) {
+        var sync = syncs.get(secondary);
+        return sync == null
+                ? CompletableFuture.failedFuture(syncEndedError(secondary))
+                : sync.result.copy();
+    }
+
+    private static HypervisorException syncEndedError(RunRight secondary) {
+        return new HypervisorException("The sync with " + secondary + " has already ended.", false);
+    }
+
+    /** How long those that go on will take, where that is known. Any thread. */
+    Map<VmName, Duration> remainingTimes() {
+        var remainingTimes = new HashMap<VmName, Duration>();
+        for (var sync : syncs.values()) {
+            if (!sync.result.isDone()) {
+                sync.timeEstimator.remainingTime().ifPresent(time -> remainingTimes.put(sync.primary.vm(), time));
+            }
+        }
+        return remainingTimes;
+    }
+
+    /** Returns the progress of the running syncs and migrations. Any thread. */
+    Map<VmName, TransferProgress> transfers() {
+        var transfers = new HashMap<VmName, TransferProgress>();
+        for (var sync : syncs.values()) {
+            if (!sync.result.isDone()) {
+                transfers.put(sync.primary.vm(), sync.timeEstimator.progress());
+            }
+        }
+        return transfers;
+    }
+
+    /** Has the raise with this secondary give up soon. Any thread. */
+    void abort(RunRight secondary) {
+        var sync = syncs.get(secondary);
+        if (sync != null) {
+            sync.aborted = true;
+        }
+    }
+
+    /** Has the VM's raises give up soon. Any thread. */
+    void abort(VmName vm, Epoch maxEpoch) {
+        syncs.values().stream()
+                .filter(sync -> sync.primary.vm().equals(vm) && !sync.primary.epoch().isAfter(maxEpoch))
+                .forEach(sync -> sync.aborted = true);
+    }
+
+    void abortAll() {
+        syncs.values().forEach(sync -> sync.aborted = true);
+    }
+
+    List<Timing> run(
+            Sync sync,
+            Replica replica,
+            PairAddress address,
+            SyncTicket ticket,
+            BiConsumer<SyncStage, Integer> progressListener)
+            throws IOException {
+        var syncContext = new SyncContext(progressListener, sync.timeEstimator, ticket);
+        var existingMember = finishRollbackAndFindMember(sync);
+        if (existingMember != null
+                && existingMember.state().stage() == PairState.Stage.MOVED
+                && !existingMember.qmp().status().equals("postmigrate")) {
+            // It was let go on here, and a crash kept that from being written down.
+            rollBack(existingMember);
+            throw new HypervisorException(sync.primary + " has resumed on this server.", true);
+        }
+        if (existingMember != null
+                && existingMember.isBorrowing()
+                && existingMember.state().peer().equals(sync.secondary)
+                && address.purpose() == PairPurpose.MIGRATION) {
+            replica.watchdogs().extend(leaseDeadline.applyAsLong(sync.primary));
+            return new BorrowerMigration(settings, existingMember, address, sync::throwIfAborted, syncContext).run();
+        }
+        if (existingMember != null) {
+            if (existingMember.state().isJoined() && existingMember.state().peer().equals(sync.secondary)) {
+                return List.of();
+            }
+            throw new HypervisorException(
+                    sync.primary
+                            + " is still paired with "
+                            + existingMember.state().peer()
+                            + " and cannot sync with "
+                            + sync.secondary
+                            + " yet.",
+                    false);
+        }
+        if (retiredSecondaries.contains(sync.secondary)) {
+            throw syncEndedError(sync.secondary);
+        }
+        sync.throwIfAborted();
+        replica.watchdogs().extend(leaseDeadline.applyAsLong(sync.primary));
+        var state = new PairState(PairState.Stage.RAISING, sync.secondary, address);
+        state.write(replica.files());
+        var member = pairs.register(replica, state);
+        Runnable abortCheck =
+                () -> {
+                    sync.throwIfAborted();
+                    member.peerLoss().throwIfSyncFailed();
+                };
+        try {
+            // This also attaches the TPM's writer to its disk. A running copy would not see that.
+            replica.tpmSaver().forceSave();
+            if (address.isMirror()) {
+                var timings = new MirrorSync(settings, replica, member, abortCheck, syncContext).run();
+                member.completeSync(PairState.Stage.MIRRORED);
+                pairs.startMirroredStallDetector();
+                return timings;
+            }
+            if (address.purpose() == PairPurpose.MIGRATION) {
+                var timings =
+                        new MigrationSource(
+                                        settings,
+                                        replica,
+                                        member.qmp(),
+                                        state,
+                                        abortCheck,
+                                        member::checkCoordinatorContact,
+                                        syncContext)
+                                .run();
+                member.completeSync(PairState.Stage.MOVED);
+                return timings;
+            }
+            packetFilter.setComparedOnly(replica.taps(), true);
+            var timings =
+                    new LockstepSync(
+                                    settings,
+                                    member,
+                                    abortCheck,
+                                    syncContext.withProgressListener((stage, percent) -> {
+                                        if (stage == SyncStage.LOCKSTEP) {
+                                            member.events().onReplicationStarting();
+                                        }
+                                        progressListener.accept(stage, percent);
+                                    }))
+                            .run();
+            member.completeSync(PairState.Stage.LEADING);
+            return timings;
+        } catch (IOException | RuntimeException e) {
+            throw rollBackAfterFailure(member, sync, e);
+        }
+    }
+
+    /** What a raise left that could not be undone then is undone now. */
+    private @Nullable PairMember finishRollbackAndFindMember(Sync sync) throws IOException {
+        var existingMember = pairs.find(sync.primary).orElse(null);
+        if (existingMember == null || existingMember.state().stage() != PairState.Stage.RAISING) {
+            return existingMember;
+        }
+        try {
+            rollBack(existingMember);
+            return null;
+        } catch (IOException | RuntimeException e) {
+            throw new HypervisorException(
+                            sync.primary
+                                    + " could not return to standalone operation after its sync with "
+                                    + existingMember.state().peer()
+                                    + " failed: "
+                                    + e.getMessage()
+                                    + ". Belay will retry. If the guest is not responding, stop and start the VM.",
+                            true)
+                    .withRollbackFailed();
+        }
+    }
+
+    private HypervisorException rollBackAfterFailure(PairMember member, Sync sync, Exception cause) {
+        log.warn("{} could not sync with {}", sync.primary, sync.secondary, cause);
+        var message =
+                sync.primary
+                        + switch (member.state().address().purpose()) {
+                            case LOCKSTEP -> " could not establish lockstep with ";
+                            case MIRROR -> " could not replicate its disks to ";
+                            case MIGRATION -> " could not be migrated to ";
+                        }
+                        + sync.secondary
+                        + ": "
+                        + cause.getMessage();
+        try {
+            rollBack(member);
+        } catch (IOException | RuntimeException e) {
+            log.error("{} could not return to standalone operation", sync.primary, e);
+            return new HypervisorException(
+                            message
+                                    + ". Returning to standalone operation also failed: "
+                                    + e.getMessage()
+                                    + ". Belay will retry. If the guest is not responding, stop and start the VM.",
+                            true)
+                    .withRollbackFailed();
+        }
+        return new HypervisorException(
+                message + ". The VM keeps running standalone and no data was lost. Belay will retry.",
+                !(cause instanceof HypervisorException hypervisorError) || hypervisorError.isRetryableElsewhere());
+    }
+
+    /** A raise that failed, or that an earlier process of the node left in the middle. */
+    void rollBack(PairMember member) throws IOException {
+        member.leave();
+        new PrimaryDetacher(member.replica(), member.qmp(), member.state())
+                .detach(new LapTimer(), () -> packetFilter.unmute(member.replica().taps()));
+        pairs.dissolve(member);
+        // What the kernel still has of it for that one may come late, over newer bytes.
+        retire(member.state().peer());
+    }
+
+    /** Like endRaise, unless somebody has done so since, and perhaps raised it again. */
+    void rollBackIfCurrent(PairMember member) throws IOException {
+        if (pairs.find(member.replica().runRight()).orElse(null) == member) {
+            rollBack(member);
+        }
+    }
+
+    /** A late repeat of the order to raise must not be told that they are in lockstep. */
+    void discardSync(RunRight secondary) {
+        syncs.remove(secondary);
+        retire(secondary);
+    }
+
+    private void retire(RunRight secondary) {
+        retiredSecondaries.removeIf(retired ->
+                retired.vm().equals(secondary.vm()) && secondary.epoch().isAfter(retired.epoch()));
+        retiredSecondaries.add(secondary);
+    }
+}

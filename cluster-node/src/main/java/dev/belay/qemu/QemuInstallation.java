@@ -1,0 +1,379 @@
+package dev.belay.qemu;
+
+import dev.belay.model.CpuLevel;
+import dev.belay.model.Firmware;
+import dev.belay.model.RunRight;
+import dev.belay.os.Tool;
+import dev.belay.qemu.host.ConfinementSettings;
+import dev.belay.qemu.host.KvmCheck;
+import dev.belay.qemu.host.QemuBuild;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.QemuSettingsBuilder;
+import dev.belay.qemu.network.PacketFilter;
+import dev.belay.qemu.pair.PairQmp;
+import dev.belay.qemu.replica.GuestCpu;
+import dev.belay.replica.HypervisorException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentMap;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** What is installed on this server, and what is missing. Blocks. */
+public final class QemuInstallation {
+    private static final int MIN_MAJOR_VERSION = 11;
+    private static final int MIN_MINOR_VERSION = 1;
+    private static final String QEMU = "QEMU";
+    private static final String INSTALL_REMEDY =
+            "Install QEMU %d.%d or newer (Debian 13: from trixie-backports)."
+                    .formatted(MIN_MAJOR_VERSION, MIN_MINOR_VERSION);
+    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(10);
+    private static final Pattern VERSION = Pattern.compile("version (\\d+)\\.(\\d+)[^ \\n]*");
+
+    private static final Pattern FULL_VERSION = Pattern.compile("version (\\d+\\.\\d+\\.\\d+)");
+
+    private final QemuSettings settings;
+    private final String configuredMachineType;
+
+    /** What each build says of its machine types. */
+    private final ConcurrentMap<QemuBuild, String> machineHelpByBuild;
+
+    private final ConcurrentMap<QemuBuild, Tool.Result> versionOutputByBuild;
+
+    private final ConcurrentMap<Platform, GuestCpu> cpuByPlatform;
+    private final ConcurrentMap<Map.Entry<Platform, String>, List<String>> missingFeaturesByModel;
+    private final ConcurrentMap<QemuBuild, Boolean> sandboxSupport;
+    private final AcceleratorSelector acceleratorSelector;
+
+    /** What a guest's CPU depends on and can change while the node runs, as by modprobe. */
+    record Platform(QemuBuild build, boolean hasKvm) {}
+
+    public QemuInstallation(QemuSettings settings) {
+        this.settings = settings;
+        this.acceleratorSelector = new AcceleratorSelector(settings);
+        this.configuredMachineType = settings.machine();
+        this.machineHelpByBuild = new ConcurrentHashMap<>();
+        this.versionOutputByBuild = new ConcurrentHashMap<>();
+        this.cpuByPlatform = new ConcurrentHashMap<>();
+        this.missingFeaturesByModel = new ConcurrentHashMap<>();
+        this.sandboxSupport = new ConcurrentHashMap<>();
+    }
+
+    private QemuInstallation(QemuInstallation original, String configuredMachineType) {
+        this.settings = original.settings;
+        this.acceleratorSelector = original.acceleratorSelector;
+        this.configuredMachineType = configuredMachineType;
+        this.machineHelpByBuild = original.machineHelpByBuild;
+        this.versionOutputByBuild = original.versionOutputByBuild;
+        this.cpuByPlatform = original.cpuByPlatform;
+        this.missingFeaturesByModel = original.missingFeaturesByModel;
+        this.sandboxSupport = original.sandboxSupport;
+    }
+
+    /** Returns this QEMU with a running VM's machine type. Both share their cached probes. */
+    QemuInstallation withMachineType(String type) {
+        return new QemuInstallation(this, type);
+    }
+
+    /** Quick. */
+    Platform platform(QemuBuild build) {
+        return new Platform(build, settings.prefersKvm() && KvmCheck.canOpenDevice());
+    }
+
+    /** The settings for QEMU's command line: without KVM or its sandbox if those do not work. */
+    QemuSettings guestSettings() {
+        var usableSettings = acceleratorSelector.settings(build());
+        return sandboxSupport.computeIfAbsent(build(), _ -> hasSandbox())
+                ? usableSettings
+                : QemuSettingsBuilder.builder(usableSettings)
+                        .confinement(new ConfinementSettings(false, List.of()))
+                        .build();
+    }
+
+    /** The watchdog's seccomp filter applies even to a QEMU that was built without its own. */
+    private boolean hasSandbox() {
+        var result =
+                Tool.run(
+                        PROBE_TIMEOUT,
+                        List.of(settings.qemuBinary().toString(), "-sandbox", "on", "--version"));
+        return result.isSuccess() || !result.output().contains("sandbox");
+    }
+
+    Optional<String> kvmFailure() {
+        return acceleratorSelector.kvmFailure(build());
+    }
+
+    GuestCpu cpu() {
+        return cpuByPlatform.computeIfAbsent(
+                platform(build()),
+                _ -> GuestCpu.of(guestSettings()).withCapabilities(guestSettings()));
+    }
+
+    /** Returns why a VM with this CPU of its own cannot run here. Asks QEMU once per model. */
+    Optional<String> cpuProblem(String levelOrModel) {
+        var level = CpuLevel.fromName(levelOrModel);
+        if (level.isPresent()) {
+            return cpu().identity().level().filter(hostLevel -> hostLevel.compareTo(level.get()) >= 0).isEmpty()
+                    ? Optional.of(
+                            "This server's CPU does not support %s. Stop the VM and set a lower level, or cpu: none."
+                                    .formatted(levelOrModel))
+                    : Optional.empty();
+        }
+        try {
+            var missing =
+                    missingFeaturesByModel.computeIfAbsent(
+                            Map.entry(platform(build()), levelOrModel), _ -> missingFeatures(levelOrModel));
+            return Optional.of(
+                            "This server lacks features of the CPU model %s: %s. Use an older model, or cpu: auto."
+                                    .formatted(levelOrModel, String.join(", ", missing)))
+                    .filter(_ -> !missing.isEmpty());
+        } catch (HypervisorException e) {
+            return Optional.of(
+                    "%s. Use cpu: auto, or a model from qemu-system-x86_64 -cpu help."
+                            .formatted(e.getMessage()));
+        }
+    }
+
+    private List<String> missingFeatures(String model) {
+        return GuestCpu.of(QemuSettingsBuilder.builder(guestSettings()).cpu(model).build())
+                .identity()
+                .missingFeatures();
+    }
+
+    /** Servers are compared by {@link #cpu}, but each QEMU falls back to emulation by itself. */
+    void requireSameAccelerator(RunRight runRight, PairQmp qemu) {
+        var usedAccelerator = qemu.run("query-accelerators").path("enabled").asText();
+        if (!usedAccelerator.equals(cpu().accelerator())) {
+            throw new HypervisorException(
+                    "%s is running with accelerator %s on %s, which now uses %s, so the two instances would not match. Stop and start the VM."
+                            .formatted(runRight.vm(), usedAccelerator, runRight.server(), cpu().accelerator()),
+                    false);
+        }
+    }
+
+    /** Where its programs are, and how replicas run in it. */
+    QemuSettings settings() {
+        return settings;
+    }
+
+    /**
+     * Something that a server needs and does not have.
+     *
+     * @param component which one, in a word
+     * @param problem what is so, in a sentence
+     * @param remedy what to do, in a sentence
+     */
+    public record MissingPrerequisite(String component, String problem, String remedy) {
+        private String message() {
+            return problem + " " + remedy;
+        }
+    }
+
+    List<String> problems() {
+        return missingPrerequisites().stream().map(MissingPrerequisite::message).toList();
+    }
+
+    public List<MissingPrerequisite> missingPrerequisites() {
+        var problems = new ArrayList<MissingPrerequisite>();
+        checkVersion(settings.qemuBinary(), problems);
+        checkVersion(settings.storageDaemon(), problems);
+        checkVersion(settings.qemuImg(), problems);
+        if (!Files.isExecutable(settings.watchdog())) {
+            problems.add(
+                    new MissingPrerequisite(
+                            "leash",
+                            "The watchdog (belay-leash) is missing: no executable at "
+                                    + settings.watchdog()
+                                    + ".",
+                            "Set belay.qemu.leash to its path. In a source checkout, run belay node --help to build it."));
+        }
+        var ipResult = Tool.run(PROBE_TIMEOUT, List.of("ip", "-V"));
+        if (!ipResult.isSuccess()) {
+            problems.add(
+                    new MissingPrerequisite(
+                            "ip",
+                            "The ip command is missing. It is required to create tap devices for VMs.",
+                            "Install the iproute2 package."));
+        }
+        PacketFilter.checkSupport().ifPresent(problem -> problems.add(new MissingPrerequisite("nft", problem, PacketFilter.SETUP_HINT)));
+        problems.addAll(directoryProblems());
+        return List.copyOf(problems);
+    }
+
+    /** Whether the programs are there; nothing is run. */
+    boolean hasAllExecutables() {
+        return Stream.of(
+                        settings.qemuBinary(),
+                        settings.storageDaemon(),
+                        settings.qemuImg(),
+                        settings.watchdog())
+                .allMatch(Files::isExecutable);
+    }
+
+    private List<MissingPrerequisite> directoryProblems() {
+        var problems = new ArrayList<MissingPrerequisite>();
+        for (var directory : List.of(settings.runDir(), settings.disksDir())) {
+            var ancestor = directory;
+            while (ancestor.getParent() != null && !Files.exists(ancestor)) {
+                ancestor = ancestor.getParent();
+            }
+            if (!Files.isDirectory(ancestor) || !Files.isWritable(ancestor)) {
+                problems.add(
+                        new MissingPrerequisite(
+                                "folder",
+                                "The directory " + directory + " is not writable by this node.",
+                                "Run the node as root and check that the file system is writable."));
+            }
+        }
+        return problems;
+    }
+
+    private void checkVersion(Path program, List<MissingPrerequisite> problems) {
+        if (!Files.isExecutable(program)) {
+            problems.add(
+                    new MissingPrerequisite(
+                            QEMU,
+                            "QEMU is missing: no executable at " + program + ".",
+                            "Install QEMU "
+                                    + MIN_MAJOR_VERSION
+                                    + "."
+                                    + MIN_MINOR_VERSION
+                                    + " or newer (qemu-system-x86 and qemu-utils; Debian 13: from trixie-backports)."));
+            return;
+        }
+        var result = queryVersion(program);
+        var version = VERSION.matcher(result.output());
+        if (!result.isSuccess() || !version.find()) {
+            problems.add(
+                    new MissingPrerequisite(
+                            QEMU,
+                            program
+                                    + " --version did not report a version: "
+                                    + result.errorMessage()
+                                    + ".",
+                            INSTALL_REMEDY));
+            return;
+        }
+        var major = Integer.parseInt(version.group(1));
+        var minor = Integer.parseInt(version.group(2));
+        if (major < MIN_MAJOR_VERSION || (major == MIN_MAJOR_VERSION && minor < MIN_MINOR_VERSION)) {
+            problems.add(
+                    new MissingPrerequisite(
+                            QEMU,
+                            program + " is " + version.group() + ", which is too old.",
+                            INSTALL_REMEDY));
+        }
+    }
+
+    /** As it tells it by QMP too: {@code 11.1.3}. Asked again only when it is replaced. */
+    public String version() {
+        var cachedResult = versionOutputByBuild.get(build());
+        var result = cachedResult == null ? queryVersion(settings.qemuBinary()) : cachedResult;
+        var matcher = FULL_VERSION.matcher(result.output());
+        if (!result.isSuccess() || !matcher.find()) {
+            throw new HypervisorException(
+                    settings.qemuBinary()
+                            + " --version did not report a version: "
+                            + result.errorMessage(),
+                    true);
+        }
+        return matcher.group(1);
+    }
+
+    /** Whether VMs were seen to run in lockstep with all that is here now; tries nothing out. */
+    public boolean isLockstepVerified() {
+        // A node that found KVM broken has proved emulation instead.
+        return Stream.of(settings.accel().split(":"))
+                .map(settings::withAccel)
+                .filter(candidate -> !candidate.prefersKvm() || KvmCheck.canOpenDevice())
+                .anyMatch(candidate ->
+                        new LockstepSelfTest(
+                                        candidate,
+                                        build(),
+                                        version(),
+                                        machineType(Firmware.BIOS),
+                                        GuestCpu.of(candidate))
+                                .hasPassed());
+    }
+
+    private Tool.Result queryVersion(Path program) {
+        var result = Tool.run(PROBE_TIMEOUT, List.of(program.toString(), "--version"));
+        if (result.isSuccess()) {
+            QemuBuild.of(program).ifPresent(build -> versionOutputByBuild.put(build, result));
+        }
+        return result;
+    }
+
+    private QemuBuild build() {
+        return QemuBuild.of(settings.qemuBinary())
+                .orElseThrow(() ->
+                        new HypervisorException(
+                                "QEMU is missing: no executable at " + settings.qemuBinary() + ".",
+                                true));
+    }
+
+    /**
+     * The versioned machine type behind a short name such as {@code pc}: replicas on servers with
+     * different QEMUs must be the same machine.
+     */
+    String machineType(Firmware firmware) {
+        var binary = settings.qemuBinary();
+        var requestedType = machineForFirmware(configuredMachineType, firmware);
+        var machineHelp =
+                machineHelpByBuild.computeIfAbsent(
+                        build(),
+                        _ -> {
+                            var result =
+                                    Tool.run(PROBE_TIMEOUT, List.of(binary.toString(), "-machine", "help"));
+                            if (!result.isSuccess()) {
+                                throw new HypervisorException(
+                                        binary
+                                                + " could not list its machine types: "
+                                                + result.errorMessage(),
+                                        true);
+                            }
+                            return result.output();
+                        });
+        return resolveMachineType(requestedType, machineHelp)
+                .orElseThrow(() ->
+                        new HypervisorException(
+                                binary
+                                        + " does not support machine type '"
+                                        + requestedType
+                                        + "'. List the supported types with '"
+                                        + binary
+                                        + " -machine help'.",
+                                true));
+    }
+
+    /** UEFI was tried on the newer chipset alone: of that it gets what is as old as configured. */
+    public static String machineForFirmware(String configuredType, Firmware firmware) {
+        return switch (firmware) {
+            case BIOS -> configuredType;
+            case UEFI, UEFI_SECURE ->
+                    configuredType.equals("pc") ? "q35" : configuredType.replace("i440fx", "q35");
+        };
+    }
+
+    public static Optional<String> resolveMachineType(String requestedType, String help) {
+        var alias =
+                Pattern.compile(
+                                "^" + Pattern.quote(requestedType) + " .*\\(alias of ([^)]+)\\)",
+                                Pattern.MULTILINE)
+                        .matcher(help);
+        if (alias.find()) {
+            return Optional.of(alias.group(1));
+        }
+        return Pattern.compile("^" + Pattern.quote(requestedType) + " ", Pattern.MULTILINE)
+                        .matcher(help)
+                        .find()
+                ? Optional.of(requestedType)
+                : Optional.empty();
+    }
+}

@@ -1,0 +1,263 @@
+package dev.belay.qemu;
+
+import dev.belay.cluster.PeerQemuBuilds;
+import dev.belay.cluster.QemuBuilds;
+import dev.belay.decision.QemuVersions;
+import dev.belay.model.Epoch;
+import dev.belay.model.Firmware;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.qemu.replica.Manifest;
+import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replica.ReplicaCleaner;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.IntSupplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The QEMUs that Belay's packages keep side by side on this server, each build in a folder {@code
+ * qemu-BUILD} that never changes. A VM starts in the newest one that all servers have, so that each
+ * of them can take its second copy, and that starts in the one in which the VM runs. A live
+ * migration moves the VM to the newest one. A QEMU from elsewhere has no name, and is the only one
+ * here.
+ */
+final class QemuInstallations implements QemuBuilds {
+    private static final String DIRECTORY_PREFIX = "qemu-";
+
+    /** A file in the folder, which is as old as the first package that brought this build. */
+    private static final String MARKER_FILE = "build";
+
+    /** Older nodes do not report machine types, and refuse to migrate to another version. */
+    private static final int UPGRADES_MIN_CLUSTER_VERSION = 4;
+
+    private final IntSupplier clusterVersion;
+    private final QemuInstallation configuredQemu;
+    private final PeerQemuBuilds peerBuilds;
+    private final ReplicaRegistry replicas;
+    private final Map<String, QemuInstallation> installationsByBuild = new ConcurrentHashMap<>();
+
+    /**
+     * @param configuredQemu the newest that this node's version of Belay knows
+     */
+    QemuInstallations(
+            QemuInstallation configuredQemu,
+            PeerQemuBuilds peerBuilds,
+            ReplicaRegistry replicas,
+            IntSupplier clusterVersion) {
+        this.clusterVersion = clusterVersion;
+        this.configuredQemu = configuredQemu;
+        this.peerBuilds = peerBuilds;
+        this.replicas = replicas;
+    }
+
+    /** The QEMU for a VM that starts. Quick. */
+    QemuInstallation forNewVm() {
+        return usableBuilds().stream()
+                .filter(peerBuilds::isUsableOnAll)
+                .findFirst()
+                .flatMap(this::find)
+                .orElse(configuredQemu);
+    }
+
+    /** Returns the QEMU for a mirror, secondary or migration target of a remote VM. Blocks. */
+    QemuInstallation forPeerOf(RunRight primary, PairPurpose purpose, VmSpec spec) {
+        var newestQemu = forNewVm();
+        if (purpose == PairPurpose.MIRROR) {
+            return newestQemu;
+        }
+        var primaryBuild = peerBuilds.buildOf(primary);
+        var machineType = remoteMachineType(primary);
+        boolean shouldUpgrade =
+                purpose == PairPurpose.MIGRATION
+                        && machineType.isPresent()
+                        && primaryBuild.filter(build -> isUpgrade(build, newestQemu, spec)).isPresent();
+        var qemu = shouldUpgrade ? newestQemu : requireSameBuild(primary, primaryBuild);
+        return machineType.map(qemu::withMachineType).orElse(qemu);
+    }
+
+    private boolean isUpgrade(String sourceBuild, QemuInstallation targetQemu, VmSpec spec) {
+        var newestFirst = usableBuilds();
+        int sourceIndex = newestFirst.indexOf(sourceBuild);
+        int targetIndex = buildOf(targetQemu.settings().qemuBinary()).map(newestFirst::indexOf).orElse(0);
+        return (sourceIndex < 0 || targetIndex < sourceIndex)
+                && QemuVersions.canMigrate(
+                        version(sourceBuild), targetQemu.version(), QemuCommand.cpuOption(targetQemu.settings(), spec));
+    }
+
+    private Optional<String> remoteMachineType(RunRight replica) {
+        return clusterVersion.getAsInt() < UPGRADES_MIN_CLUSTER_VERSION
+                ? Optional.empty()
+                : peerBuilds.machineType(replica);
+    }
+
+    private QemuInstallation requireSameBuild(RunRight primary, Optional<String> primaryBuild) {
+        var localQemu = primaryBuild.isEmpty() ? Optional.of(forNewVm()) : find(primaryBuild.get());
+        return localQemu.or(() ->
+                        Optional.of(forNewVm())
+                                .filter(qemu -> qemu.version().equals(version(primaryBuild.get()))))
+                .orElseThrow(() ->
+                        new HypervisorException(
+                                        "%s is running on QEMU %s, which is no longer installed on this server. Stop and start the VM to switch to the latest build."
+                                                .formatted(primary.vm(), primaryBuild.get()),
+                                        true)
+                                .withGuestNeverRan());
+    }
+
+    /**
+     * Which version of QEMU, and which machine, waits on another server for a VM that runs here.
+     * Blocks.
+     */
+    PeerQemu peerQemu(RunRight secondary, Firmware firmware) {
+        var secondaryBuild = peerBuilds.buildOf(secondary);
+        var localQemu = secondaryBuild.flatMap(this::find).orElseGet(this::forNewVm);
+        return new PeerQemu(
+                secondaryBuild.map(QemuInstallations::version).orElseGet(localQemu::version),
+                remoteMachineType(secondary).orElseGet(() -> localQemu.machineType(firmware)));
+    }
+
+    /**
+     * What another server goes on with.
+     *
+     * @param machine a versioned type
+     */
+    record PeerQemu(String version, String machine) {}
+
+    private static String version(String build) {
+        return build.split("-", 2)[0];
+    }
+
+    /** Names come from other servers, too: only those of folders that are here lead to one. */
+    private Optional<QemuInstallation> find(String build) {
+        if (buildOf(configuredQemu.settings().qemuBinary()).equals(Optional.of(build))) {
+            return Optional.of(configuredQemu);
+        }
+        return buildDirectories().stream()
+                .filter(directory -> buildName(directory).equals(build))
+                .findFirst()
+                .map(directory ->
+                        installationsByBuild.computeIfAbsent(
+                                build,
+                                _ ->
+                                        new QemuInstallation(
+                                                configuredQemu.settings()
+                                                        .withProgramsIn(directory.resolve("bin")))));
+    }
+
+    /** A node that went back to an earlier version does without a QEMU that is newer than that. */
+    @Override
+    public List<String> usableBuilds() {
+        var configuredBuild = buildOf(configuredQemu.settings().qemuBinary());
+        if (configuredBuild.isEmpty()) {
+            return List.of();
+        }
+        var directories = buildDirectories();
+        var configuredBuildTime =
+                directories.stream()
+                        .filter(directory -> buildName(directory).equals(configuredBuild.get()))
+                        .map(QemuInstallations::buildTime)
+                        .findFirst();
+        var builds = new ArrayList<>(List.of(configuredBuild.get()));
+        directories.stream()
+                .filter(directory ->
+                        configuredBuildTime.filter(time -> buildTime(directory).compareTo(time) < 0).isPresent())
+                .sorted(Comparator.comparing(QemuInstallations::buildTime).reversed())
+                .forEach(directory -> builds.add(buildName(directory)));
+        return builds;
+    }
+
+    @Override
+    public Set<String> runningBuilds() {
+        return replicas.all().stream()
+                .filter(Replica::isRunningOrExitUnreported)
+                .flatMap(replica -> runningBuild(replica).stream())
+                .collect(Collectors.toSet());
+    }
+
+    @Override
+    public boolean isNeeded(String build) {
+        return runningBuilds().contains(build) || peerBuilds.isRunningOnAny(build);
+    }
+
+    @Override
+    public Optional<String> buildOf(VmName vm, Epoch epoch) {
+        return replicas.find(vm, epoch).filter(Replica::isRunningOrExitUnreported).flatMap(QemuInstallations::runningBuild);
+    }
+
+    @Override
+    public Optional<String> machineType(VmName vm, Epoch epoch) {
+        return replicas.find(vm, epoch)
+                .filter(Replica::isRunningOrExitUnreported)
+                .flatMap(replica -> argumentAfter("-machine", replica))
+                .map(option -> option.split(",", 2)[0]);
+    }
+
+    private static Optional<String> runningBuild(Replica replica) {
+        return argumentAfter("--", replica).map(Path::of).flatMap(QemuInstallations::buildOf);
+    }
+
+    /** The watchdog's arguments end with QEMU's command line. A mirror has no QEMU. */
+    private static Optional<String> argumentAfter(String option, Replica replica) {
+        return replica.manifest()
+                .qemu()
+                .map(Manifest.WatchedProcess::watchdog)
+                .flatMap(watchdog ->
+                        ReplicaCleaner.readArguments(Path.of("/proc/" + watchdog.pid())).stream()
+                                .dropWhile(argument -> !argument.equals(option))
+                                .skip(1)
+                                .findFirst());
+    }
+
+    private static Optional<String> buildOf(Path program) {
+        return Optional.ofNullable(program.getParent())
+                .map(Path::getParent)
+                .filter(QemuInstallations::isBuildDirectory)
+                .map(QemuInstallations::buildName);
+    }
+
+    private static boolean isBuildDirectory(Path directory) {
+        return String.valueOf(directory.getFileName()).startsWith(DIRECTORY_PREFIX)
+                && Files.exists(directory.resolve(MARKER_FILE));
+    }
+
+    private static String buildName(Path directory) {
+        return String.valueOf(directory.getFileName()).substring(DIRECTORY_PREFIX.length());
+    }
+
+    /** None when this server's QEMU is from elsewhere. */
+    private List<Path> buildDirectories() {
+        var program = configuredQemu.settings().qemuBinary();
+        if (buildOf(program).isEmpty()) {
+            return List.of();
+        }
+        try (Stream<Path> entries = Files.list(program.resolve("../../..").normalize())) {
+            return entries.filter(QemuInstallations::isBuildDirectory).toList();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** A folder that is being deleted is as old as can be. */
+    private static FileTime buildTime(Path directory) {
+        try {
+            return Files.getLastModifiedTime(directory.resolve(MARKER_FILE));
+        } catch (IOException _) {
+            return FileTime.fromMillis(0);
+        }
+    }
+}

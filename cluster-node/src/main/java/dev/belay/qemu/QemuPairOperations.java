@@ -1,0 +1,340 @@
+package dev.belay.qemu;
+
+import dev.belay.decision.SyncStage;
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.VmInput.Timing;
+import dev.belay.model.Incarnation;
+import dev.belay.model.ProtectionLevel;
+import dev.belay.model.PairAddress;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import dev.belay.model.VmSpec;
+import dev.belay.qemu.pair.PairMember;
+import dev.belay.qemu.pair.PairState;
+import dev.belay.qemu.pair.SyncTicket;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.ReplicaAccess;
+import dev.belay.replica.HypervisorException;
+import dev.belay.replica.PairRole;
+import dev.belay.replica.PairOperations;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiConsumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** {@link PairOperations} on QEMU. */
+final class QemuPairOperations implements PairOperations {
+    private static final Logger log = LoggerFactory.getLogger(QemuPairOperations.class);
+
+    private final HypervisorContext context;
+    private final QemuProber prober;
+    private final ReplicaLauncher launcher;
+    private final PairRegistry pairs;
+    private final PairSyncManager syncManager;
+    private final SoloTransition soloTransition;
+
+    QemuPairOperations(
+            HypervisorContext context,
+            QemuProber prober,
+            ReplicaLauncher launcher,
+            PairRegistry pairs,
+            PairSyncManager syncManager) {
+        this.context = context;
+        this.prober = prober;
+        this.launcher = launcher;
+        this.pairs = pairs;
+        this.syncManager = syncManager;
+        this.soloTransition =
+                new SoloTransition(
+                        context.settings(),
+                        context.packetFilter(),
+                        pairs,
+                        syncManager,
+                        context.leases()::requireValid);
+    }
+
+    @Override
+    public CompletionStage<PairAddress> prepareSecondary(
+            RunRight secondary, RunRight primary, PairPurpose purpose, VmSpec requestedSpec, DiskHistory history) {
+        var spec = context.images().paths().resolve(requestedSpec);
+        return launcher.submit(
+                "prepare " + secondary,
+                secondary,
+                attempt -> {
+                    if (purpose != PairPurpose.MIRROR
+                            && context.replicas().find(secondary).isEmpty()) {
+                        context.specCheck()
+                                .requireRunnable(
+                                        context.diskCopies()
+                                                .withoutUnneededImages(
+                                                        context.images()
+                                                                .paths()
+                                                                .resolve(
+                                                                        history.withoutUnneededImages(
+                                                                                spec))));
+                        requireLockstepSupport(spec, purpose);
+                    }
+                    // A mirror is a storage daemon alone: it has no network cards.
+                    var taps =
+                            purpose == PairPurpose.MIRROR
+                                    ? List.<String>of()
+                                    : context.tapNames().taps(spec);
+                    var replica =
+                            launcher.start(
+                                    attempt,
+                                    spec,
+                                    taps,
+                                    () -> context.installations().forPeerOf(primary, purpose, spec),
+                                    startSequence -> startSequence.runAsSecondary(purpose, primary, history));
+                    if (replica.status().pairRole() instanceof PairRole.Alone) {
+                        pairs.reattach(replica);
+                    }
+                    var mirror =
+                            pairs.find(secondary)
+                                    .filter(member ->
+                                            member.state().stage() == PairState.Stage.MIRRORING
+                                                    && member.state().address().purpose() != purpose);
+                    if (mirror.isPresent()) {
+                        repurposeMirror(mirror.get(), primary, purpose, spec, attempt);
+                    }
+                    return pairs.address(secondary);
+                });
+    }
+
+    private void requireLockstepSupport(VmSpec spec, PairPurpose purpose) {
+        if (purpose == PairPurpose.LOCKSTEP) {
+            prober
+                    .lockstepProblem(spec)
+                    .ifPresent(reason -> {
+                        throw new HypervisorException(reason + ".", true).withGuestNeverRan();
+                    });
+        }
+    }
+
+    /** Prepares a mirror for the guest that runs over its disks, or no more. */
+    private void repurposeMirror(
+            PairMember mirror,
+            RunRight primary,
+            PairPurpose purpose,
+            VmSpec currentSpec,
+            ReplicaLauncher.Attempt attempt)
+            throws IOException {
+        var replica = mirror.replica();
+        if (purpose == PairPurpose.MIGRATION) {
+            // Its media may have changed since the mirror was made.
+            var spec = replica.manifest().spec().withCdroms(currentSpec.cdroms());
+            context.specCheck().requireRunnable(context.diskCopies().withoutUnneededImages(spec));
+            replica.saveManifest(replica.manifest().withSpec(spec));
+            mirror.setAddress(
+                    launcher.newStartSequence(
+                                    replica,
+                                    attempt,
+                                    context.installations().forPeerOf(primary, purpose, spec))
+                            .startTargetOnMirror(context.tapNames().taps(spec)));
+        } else {
+            // First: once the address says "mirror", nobody looks for a guest beside it any more.
+            replica.removeMigrationTarget();
+            mirror.setAddress(
+                    PairAddress.forMirror(
+                            context.settings().nbdAddress(), replica.manifest().nbdPort()));
+        }
+    }
+
+    @Override
+    public CompletionStage<List<Timing>> sync(
+            RunRight primary,
+            RunRight secondary,
+            PairAddress address,
+            BiConsumer<SyncStage, Integer> progressListener) {
+        syncManager.tryRegister(primary, secondary)
+                .ifPresent(sync ->
+                        context.workQueue()
+                                .submit(
+                                        "sync " + primary,
+                                        primary.vm(),
+                                        () -> runSync(sync, address, progressListener))
+                                .whenComplete((timings, failure) -> {
+                                    if (failure == null) {
+                                        sync.result().complete(timings);
+                                    } else {
+                                        sync.result().completeExceptionally(failure);
+                                    }
+                                }));
+        return syncManager.resultOf(secondary);
+    }
+
+    private List<Timing> runSync(
+            PairSyncManager.Sync sync, PairAddress address, BiConsumer<SyncStage, Integer> progressListener)
+            throws IOException {
+        var replica = context.replicas().requireRunning(sync.primary());
+        if (!address.isMirror()) {
+            requireLockstepSupport(replica.manifest().spec(), address.purpose());
+            replica.media()
+                    .replicationObstacle()
+                    .or(replica.libvirt()::externalChangeWarning)
+                    .ifPresent(reason -> {
+                        // The other copy has what is wished in its drives.
+                        throw new HypervisorException(reason, false);
+                    });
+            if (replica.manifest().spec().adopted().isEmpty()) {
+                prober.requireCompatible(replica, sync.secondary(), address.purpose());
+            }
+        }
+        var access = new ReplicaAccess(context.settings(), replica);
+        access.allowPeer(address);
+        try (var ticket = SyncTicket.of(context.bulkQueue(), replica.manifest().spec(), address.purpose())) {
+            return syncManager.run(sync, replica, address, ticket, progressListener);
+        } finally {
+            if (pairs.find(replica.runRight()).isEmpty()) {
+                access.revokePeer();
+            }
+        }
+    }
+
+    @Override
+    public CompletionStage<Void> awaitLockstep(RunRight secondary, RunRight primary) {
+        return pairs.whenInSync(secondary, primary);
+    }
+
+    @Override
+    public CompletionStage<List<Timing>> goSolo(RunRight winner, RunRight loser) {
+        syncManager.abort(loser);
+        return context.workQueue()
+                .submit(
+                        "switch to standalone operation for " + winner,
+                        winner.vm(),
+                        () -> {
+                            context.replicas().requireRunning(winner);
+                            return soloTransition.goSolo(winner, loser);
+                        });
+    }
+
+    @Override
+    public CompletionStage<Void> borrowDisks(RunRight primary, RunRight mirror) {
+        if (pairs.find(primary).filter(PairMember::isBorrowing).isPresent()) {
+            syncManager.abort(mirror);
+        }
+        return context.workQueue()
+                .submitStep(
+                        "switch " + primary + " to the disks of " + mirror,
+                        primary.vm(),
+                        () -> {
+                            context.replicas().requireRunning(primary);
+                            pairs.borrowDisks(primary, mirror);
+                        });
+    }
+
+    /** Beside other work on the VM: a real failover does not wait for it. */
+    @Override
+    public CompletionStage<Void> forceCheckpoint(RunRight primary, RunRight secondary) {
+        CompletionStage<Void> checkpoint =
+                VmWorkQueue.runInBackground(
+                        "checkpoint " + primary,
+                        () -> {
+                            pairs.forceCheckpoint(primary, secondary);
+                            return VmWorkQueue.voidResult();
+                        });
+        checkpoint.whenComplete((_, failure) -> {
+            if (failure != null) {
+                log.warn("{} is handing over without a checkpoint", primary, failure);
+            }
+        });
+        return checkpoint;
+    }
+
+    @Override
+    public boolean onPeerSilent(RunRight replica) {
+        return pairs.onPeerSilent(replica);
+    }
+
+    /** This also corrects what an earlier process of the node let out. */
+    @Override
+    public void setProtectionLevel(RunRight runRight, ProtectionLevel level) {
+        pairs.find(runRight).ifPresent(PairMember::recordCoordinatorContact);
+        boolean comparedTrafficOnly = level == ProtectionLevel.SYSTEM;
+        if (needsFilterUpdate(runRight, comparedTrafficOnly)) {
+            context.workQueue()
+                    .submitStep(
+                            "update the packet filter of " + runRight + " for its protection level",
+                            runRight.vm(),
+                            () -> {
+                                if (needsFilterUpdate(runRight, comparedTrafficOnly)) {
+                                    context.packetFilter()
+                                            .setComparedOnly(
+                                                    context.replicas().requireRunning(runRight).taps(),
+                                                    comparedTrafficOnly);
+                                }
+                            })
+                    .whenComplete((_, failure) -> {
+                        if (failure != null) {
+                            log.warn("Packet filter update failed; retrying shortly", failure);
+                        }
+                    });
+        }
+    }
+
+    /**
+     * Whether it lets out other packets than it should. A half lets out what lockstep compares,
+     * whatever the level.
+     */
+    private boolean needsFilterUpdate(RunRight runRight, boolean comparedTrafficOnly) {
+        return context.replicas()
+                .find(runRight)
+                .filter(Replica::isRunning)
+                .filter(_ -> !pairs.isLockstepMember(runRight))
+                .filter(replica ->
+                        !replica.taps().stream()
+                                .allMatch(tap -> context.packetFilter().isInstalled(tap, comparedTrafficOnly)))
+                .isPresent();
+    }
+
+    @Override
+    public void onLockstepCommitted(RunRight replica, RunRight peer) {
+        pairs.find(replica)
+                .map(PairMember::vouching)
+                .filter(vouching -> vouching.tryBeginRecordingCommit(peer))
+                .ifPresent(vouching ->
+                        context.workQueue()
+                                .submitStep(
+                                        "record that " + replica + " is in lockstep",
+                                        replica.vm(),
+                                        vouching::recordCommit)
+                                .whenComplete((_, _) -> vouching.endRecordingCommit()));
+    }
+
+    @Override
+    public boolean isPaused(RunRight replica) {
+        return context.replicas().find(replica).filter(localReplica -> localReplica.watchdogs().isPaused()).isPresent();
+    }
+
+    @Override
+    public boolean vouchesFor(RunRight replica, RunRight peer) {
+        return !context.leases().hasEnded(replica.incarnation())
+                && pairs.find(replica)
+                        .filter(member -> member.vouching().canVouchFor(peer))
+                        .isPresent();
+    }
+
+    @Override
+    public void extendByPeer(RunRight replica, RunRight peer, long deadline) {
+        if (!context.leases().hasEnded(replica.incarnation())) {
+            pairs.find(replica)
+                    .ifPresent(member -> member.vouching().onVouchedByPeer(peer, deadline));
+        }
+    }
+
+    @Override
+    public void extendForNodeRestart(Incarnation incarnation, Duration extension) {
+        if (!context.leases().hasEnded(incarnation)) {
+            pairs.keepAlive(incarnation, extension);
+        }
+    }
+
+    @Override
+    public boolean isInRestartGracePeriod(RunRight replica) {
+        return pairs.find(replica).filter(PairMember::isKeptAliveForRestart).isPresent();
+    }
+}

@@ -1,0 +1,269 @@
+package dev.belay.qemu;
+
+import dev.belay.decision.QemuInfo;
+import dev.belay.decision.QemuVersions;
+import dev.belay.model.Firmware;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import dev.belay.model.VmSpec;
+import dev.belay.os.TimeMark;
+import dev.belay.qemu.host.HostBoot;
+import dev.belay.qemu.host.QemuBuild;
+import dev.belay.qemu.pair.PairQmp;
+import dev.belay.qemu.replica.GuestCpu;
+import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replica.ReplicaCleaner;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.replica.HypervisorException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.IntSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Which QEMU this server has; looked at again when its file was replaced. Thread-safe. */
+final class QemuProber {
+    private static final Logger log = LoggerFactory.getLogger(QemuProber.class);
+    private static final String ACCEL_OPTION_REGEX = ",accel=[^,]*";
+    private static final Duration INITIAL_RETRY_DELAY = Duration.ofSeconds(10);
+    private static final Duration MAX_RETRY_DELAY = Duration.ofMinutes(5);
+
+    /** Older nodes compare the CPU's text as a whole, and report only its model. */
+    private static final int CPU_DETAILS_MIN_CLUSTER_VERSION = 3;
+
+    /** Older nodes cannot parse a text with flags. */
+    private static final int CPU_FLAGS_MIN_CLUSTER_VERSION = 4;
+
+    /**
+     * @param lockstepProblem why lockstep is unavailable at the moment
+     */
+    private record ProbeResult(
+            QemuInstallation.Platform platform,
+            String version,
+            String machine,
+            GuestCpu cpu,
+            Supplier<Optional<String>> lockstepProblem) {}
+
+    /** When to probe a build again that has failed. Any other build is probed at once. */
+    private record Backoff(QemuBuild build, Duration delay, TimeMark failedAt) {
+        boolean shouldPostpone(QemuBuild installedBuild) {
+            return build.equals(installedBuild) && !failedAt.isOlderThan(delay);
+        }
+
+        Duration nextDelay() {
+            return Collections.min(List.of(delay.multipliedBy(2), MAX_RETRY_DELAY));
+        }
+    }
+
+    private final IntSupplier clusterVersion;
+    private final QemuInstallations installations;
+    private final AtomicBoolean probing = new AtomicBoolean();
+
+    /** Of lockstep with the type of machine that UEFI needs, which few clusters have. */
+    private final Map<QemuInstallation.Platform, LockstepSelfTest> uefiSelfTests = new ConcurrentHashMap<>();
+
+    private volatile @Nullable ProbeResult lastResult;
+    private volatile Optional<Backoff> backoff = Optional.empty();
+
+    /** Why the newest look failed. */
+    private volatile Optional<String> lastFailure = Optional.empty();
+
+    QemuProber(QemuInstallations installations, IntSupplier clusterVersion) {
+        this.clusterVersion = clusterVersion;
+        this.installations = installations;
+    }
+
+    /** Quick; what is not known yet is found out meanwhile. */
+    Optional<QemuInfo> currentInfo() {
+        var installation = installations.forNewVm();
+        var binary = installation.settings().qemuBinary();
+        var build = QemuBuild.of(binary);
+        var result = lastResult;
+        if (result != null
+                && build.map(installation::platform).equals(Optional.of(result.platform()))) {
+            return Optional.of(toInfo(result, result.lockstepProblem().get()));
+        }
+        build.filter(installedBuild -> backoff.filter(lastBackoff -> lastBackoff.shouldPostpone(installedBuild)).isEmpty())
+                .filter(_ -> probing.compareAndSet(false, true))
+                .ifPresent(installedBuild ->
+                        Thread.ofVirtual()
+                                .name("installed-qemu")
+                                .start(() -> probe(installation, installedBuild)));
+        // Whoever believes in the one that was seen hears that it is there no more.
+        var unavailableReason = build.isEmpty() ? Optional.of("cannot find " + binary) : lastFailure;
+        return result == null
+                ? Optional.empty()
+                : unavailableReason.map(reason ->
+                        toInfo(
+                                result,
+                                Optional.of(
+                                        "QEMU %s is no longer available: %s"
+                                                .formatted(result.version(), reason))));
+    }
+
+    private QemuInfo toInfo(ProbeResult result, Optional<String> lockstepProblem) {
+        var cpu = result.cpu().identity();
+        if (clusterVersion.getAsInt() < CPU_FLAGS_MIN_CLUSTER_VERSION) {
+            cpu = cpu.withCapabilities(List.of(), false);
+        }
+        return new QemuInfo(
+                result.version(),
+                result.machine(),
+                result.cpu().accelerator(),
+                clusterVersion.getAsInt() < CPU_DETAILS_MIN_CLUSTER_VERSION ? cpu.model() : cpu.text(),
+                lockstepProblem);
+    }
+
+    private void probe(QemuInstallation installation, QemuBuild build) {
+        var settings = installation.settings();
+        try {
+            var version = installation.version();
+            var machine = installation.machineType(Firmware.BIOS);
+            var platform = installation.platform(build);
+            var cpu = installation.cpu();
+            log.info(
+                    "Guests run with accelerator {} and CPU model {}",
+                    cpu.accelerator(),
+                    cpu.identity().text());
+            var kvmFailure = installation.kvmFailure().filter(_ -> cpu.accelerator().equals("kvm"));
+            var selfTest = new LockstepSelfTest(settings, build, version, machine, cpu);
+            selfTest.start();
+            lastResult = new ProbeResult(platform, version, machine, cpu, () -> kvmFailure.or(selfTest::problem));
+            lastFailure = Optional.empty();
+            backoff = Optional.empty();
+        } catch (RuntimeException e) {
+            log.warn(
+                    "Cannot identify {}, so lockstep is unavailable on this server: {}",
+                    settings.qemuBinary(),
+                    e.getMessage());
+            lastFailure = Optional.of(String.valueOf(e.getMessage()));
+            var delay = backoff.filter(lastBackoff -> lastBackoff.build().equals(build)).map(Backoff::nextDelay);
+            backoff = Optional.of(new Backoff(build, delay.orElse(INITIAL_RETRY_DELAY), TimeMark.now()));
+        } finally {
+            probing.set(false);
+        }
+    }
+
+    /**
+     * Tells why a VM like this may not run in lockstep here, beside what {@link #currentInfo} tells the
+     * cluster. It is tried out when the first VM is seen that needs it. Blocks for a moment.
+     */
+    Optional<String> lockstepProblem(VmSpec spec) {
+        if (spec.firmware() != Firmware.UEFI) {
+            return Optional.empty();
+        }
+        var installation = installations.forNewVm();
+        return QemuBuild.of(installation.settings().qemuBinary())
+                .flatMap(build ->
+                        uefiSelfTests.computeIfAbsent(
+                                        installation.platform(build),
+                                        _ -> startUefiSelfTest(installation, build))
+                                .problem())
+                .map("With UEFI, "::concat);
+    }
+
+    private static LockstepSelfTest startUefiSelfTest(QemuInstallation installation, QemuBuild build) {
+        var settings = installation.settings();
+        var selfTest =
+                new LockstepSelfTest(
+                        settings,
+                        build,
+                        installation.version(),
+                        installation.machineType(Firmware.UEFI),
+                        installation.cpu(),
+                        HostBoot.kernelVersion(),
+                        () ->
+                                new LockstepTrial(
+                                        settings.withAccel(installation.cpu().accelerator()),
+                                        QemuInstallation.machineForFirmware(settings.machine(), Firmware.UEFI)),
+                        LockstepSelfTest.TIMEOUT);
+        selfTest.start();
+        return selfTest;
+    }
+
+    /**
+     * Its server may have got another QEMU or other settings since the guest started; a second one
+     * has the new.
+     */
+    void requireCompatible(Replica replica, RunRight secondary, PairPurpose purpose) {
+        var consequence =
+                purpose == PairPurpose.MIGRATION
+                        ? "so it cannot be live-migrated. Stop and start the VM instead."
+                        : "so its secondary would not match. Stop and start the VM to restore lockstep.";
+        var spec = replica.manifest().spec();
+        var peerQemu = installations.peerQemu(secondary, spec.firmware());
+        var settings = installations.forNewVm().settings();
+        var runningVersion = queryVersion(new PairQmp(replica.runRight(), replica::qmp));
+        var cpu = QemuCommand.cpuOption(settings, spec);
+        boolean isCompatible =
+                purpose == PairPurpose.MIGRATION
+                        ? QemuVersions.canMigrate(runningVersion, peerQemu.version(), cpu)
+                        : runningVersion.equals(peerQemu.version());
+        if (!isCompatible) {
+            throw new HypervisorException(
+                    "%s is still running on QEMU %s but the other server has %s, %s"
+                            .formatted(replica.runRight().vm(), runningVersion, peerQemu.version(), consequence),
+                    false);
+        }
+        installations.forNewVm()
+                .requireSameAccelerator(
+                        replica.runRight(), new PairQmp(replica.runRight(), replica::qmp));
+        var pid = replica.manifest().qemu().orElseThrow().program().pid();
+        var commandLine = ReplicaCleaner.readArguments(Path.of("/proc/" + pid));
+        if (commandLine.isEmpty()) {
+            throw new HypervisorException(
+                    "%s is not running on this server: process %d has exited"
+                            .formatted(replica.runRight(), pid),
+                    false);
+        }
+        describeMismatch(commandLine, QemuCommand.machineOption(settings, peerQemu.machine(), spec), cpu)
+                .ifPresent(mismatch -> {
+                    throw new HypervisorException(
+                            "%s is still running with %s %s"
+                                    .formatted(replica.runRight().vm(), mismatch, consequence),
+                            false);
+                });
+    }
+
+    /**
+     * What a QEMU that was adopted shows its guest, when another one would start with something
+     * else.
+     */
+    static Optional<String> describeMismatch(List<String> commandLine, String machine, String cpu) {
+        var runningMachine = optionValue(commandLine, "-machine");
+        // The accelerator in use is compared separately.
+        if (!runningMachine.replaceFirst(ACCEL_OPTION_REGEX, "").equals(machine.replaceFirst(ACCEL_OPTION_REGEX, ""))) {
+            return Optional.of(
+                    "machine type %s but the configuration (belay.qemu.machine) now specifies %s,"
+                            .formatted(runningMachine, machine));
+        }
+        var runningCpu = optionValue(commandLine, "-cpu");
+        return runningCpu.equals(cpu.isBlank() ? "" : cpu)
+                ? Optional.empty()
+                : Optional.of(
+                        "CPU model '%s' but belay.qemu.cpu is now '%s',".formatted(runningCpu, cpu));
+    }
+
+    /** Empty when it is not there. */
+    private static String optionValue(List<String> commandLine, String name) {
+        var index = commandLine.indexOf(name);
+        return index < 0 || index + 1 >= commandLine.size() ? "" : commandLine.get(index + 1);
+    }
+
+    private static String queryVersion(PairQmp qmp) {
+        var version = qmp.run("query-version").path("qemu");
+        return version.path("major").asInt()
+                + "."
+                + version.path("minor").asInt()
+                + "."
+                + version.path("micro").asInt();
+    }
+}

@@ -1,0 +1,320 @@
+package dev.belay.qemu;
+
+import dev.belay.cluster.QemuBuilds;
+import dev.belay.decision.QemuInfo;
+import dev.belay.decision.backup.BackupJob;
+import dev.belay.decision.cluster.TransferProgress;
+import dev.belay.decision.status.Concern;
+import dev.belay.decision.vm.fit.StartReadiness;
+import dev.belay.model.AdoptedDomain;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.os.Await;
+import dev.belay.qemu.disk.DiskCopyInventory;
+import dev.belay.qemu.libvirt.DomainClaim;
+import dev.belay.qemu.libvirt.TrialStart;
+import dev.belay.qemu.network.Taps;
+import dev.belay.qemu.replica.ConsoleLogs;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.replica.BackupStore;
+import dev.belay.replica.ConsoleLog;
+import dev.belay.replica.DiskFile;
+import dev.belay.replica.EligibilityReport;
+import dev.belay.replica.GuestEndpoint;
+import dev.belay.replica.GuestChannel;
+import dev.belay.replica.HypervisorException;
+import dev.belay.replica.ImageStore;
+import dev.belay.replica.LoadHistory;
+import dev.belay.replica.LockstepStatistics;
+import dev.belay.replica.ServerInspector;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** {@link ServerInspector} on a server with QEMU. */
+final class QemuServerInspector implements ServerInspector {
+    private static final Logger log = LoggerFactory.getLogger(QemuServerInspector.class);
+    private static final Duration TRIAL_START_TIMEOUT = Duration.ofSeconds(5);
+    private static final long TRIAL_POLL_MILLIS = 100;
+
+    private final HypervisorContext context;
+    private final QemuProber prober;
+    private final SpecCheckCache specCheckCache;
+    private final DiskCopyInventory inventory;
+    private final PairRegistry pairs;
+    private final PairSyncManager syncManager;
+    private final ReplicaLauncher launcher;
+    private final CompletableFuture<List<String>> initialProblems = new CompletableFuture<>();
+
+    private final BackupLauncher backupLauncher;
+    private final DiskVerificationRunner verifications;
+
+    private final LoadHistory loadHistory = new LoadHistory();
+    private final AtomicBoolean installationCheckStarted = new AtomicBoolean();
+
+    QemuServerInspector(
+            HypervisorContext context,
+            QemuProber prober,
+            PairRegistry pairs,
+            PairSyncManager syncManager,
+            ReplicaLauncher launcher) {
+        this.launcher = launcher;
+        this.context = context;
+        this.prober = prober;
+        this.specCheckCache = new SpecCheckCache(context.specCheck()::problems, System::nanoTime);
+        this.inventory = new DiskCopyInventory(context.settings());
+        this.pairs = pairs;
+        this.backupLauncher = new BackupLauncher(context, pairs);
+        this.syncManager = syncManager;
+        this.verifications = new DiskVerificationRunner(context, pairs);
+    }
+
+    /**
+     * As found by the first call, which waits a moment for that. Nobody looks before: it runs QEMU
+     * several times, and until what runs here is adopted and its lease renewed, that is time that
+     * its leashes do not have.
+     */
+    @Override
+    public List<String> problems() {
+        if (installationCheckStarted.compareAndSet(false, true)) {
+            // Now, so that the first failover does not wait for it.
+            VmWorkQueue.runInBackground("test confinement", context.confinement()::shouldConfine);
+            VmWorkQueue.runInBackground("check the installation", context.configuredInstallation()::problems)
+                    .whenComplete((problems, failure) -> {
+                        if (failure == null) {
+                            initialProblems.complete(problems);
+                        } else {
+                            initialProblems.completeExceptionally(failure);
+                        }
+                    });
+        }
+        return Await.result(initialProblems);
+    }
+
+    /** Not before {@link #problems} is asked, for the same reason. */
+    @Override
+    public Optional<QemuInfo> qemu() {
+        return installationCheckStarted.get() ? prober.currentInfo() : Optional.empty();
+    }
+
+    @Override
+    public QemuBuilds qemuBuilds() {
+        return context.installations();
+    }
+
+    @Override
+    public ImageStore images() {
+        return context.images();
+    }
+
+    /** For tests. */
+    boolean hasStartedInstallationCheck() {
+        return installationCheckStarted.get();
+    }
+
+    @Override
+    public CompletionStage<EligibilityReport> eligibilityOf(VmSpec requestedSpec) {
+        var spec = context.images().paths().resolve(requestedSpec);
+        return VmWorkQueue.runInBackground("check " + spec.name(), () -> checkEligibility(spec))
+                .thenCombine(
+                        VmWorkQueue.runInBackground(
+                                "inspect the images of " + spec.name(),
+                                () -> context.specCheck().detectFormats(spec)),
+                        (result, formats) -> new EligibilityReport(result.problems(), result.warnings(), formats));
+    }
+
+    private EligibilityReport checkEligibility(VmSpec spec) {
+        var missingPrerequisites = missingPrerequisites();
+        if (!missingPrerequisites.isEmpty()) {
+            return new EligibilityReport(missingPrerequisites, List.of(), Map.of());
+        }
+        var result = context.specCheck().checkNewOrChanged(spec);
+        var warnings = new ArrayList<>(result.warnings());
+        try {
+            warnings.addAll(inventory.previousClusterWarnings(spec));
+        } catch (IOException e) {
+            log.warn(
+                    "Could not check whether a previous cluster left disks for {}", spec.name(), e);
+        }
+        return new EligibilityReport(result.problems(), warnings, result.formats());
+    }
+
+    @Override
+    public CompletionStage<List<String>> recheckEligibility(VmSpec requestedSpec) {
+        var spec = context.images().paths().resolve(requestedSpec);
+        return VmWorkQueue.runInBackground(
+                "check " + spec.name() + " again",
+                () -> {
+                    var missingPrerequisites = missingPrerequisites();
+                    if (!missingPrerequisites.isEmpty()) {
+                        return missingPrerequisites;
+                    }
+                    // Asked now, so that it is known when the VM is to have a second copy.
+                    prober.lockstepProblem(spec);
+                    var problems = specCheckCache.problems(context.diskCopies().withoutUnneededImages(spec));
+                    return problems.isEmpty()
+                            ? spec.adopted().flatMap(this::trialStartProblem).stream().toList()
+                            : problems;
+                });
+    }
+
+    /**
+     * See {@link StartReadiness}. Waits briefly for a new VM's trial, as the next check is much later.
+     */
+    private Optional<String> trialStartProblem(AdoptedDomain domain) {
+        Await.until(TRIAL_START_TIMEOUT, TRIAL_POLL_MILLIS, () -> TrialStart.lastResult(domain).isPresent());
+        return Optional.of(TrialStart.lastResult(domain).orElse(StartReadiness.TRIAL_START_PENDING))
+                .filter(problem -> !problem.isEmpty())
+                .or(() ->
+                        DomainClaim.read(domain.uuid())
+                                .flatMap(claim -> claim.externalEditWarning(context.settings().serverName()))
+                                .map(StartReadiness.NOTICE_PREFIX::concat));
+    }
+
+    /** Looked for again when something was or is missing: it may have come or gone since. */
+    private List<String> missingPrerequisites() {
+        return problems().isEmpty() && context.configuredInstallation().hasAllExecutables()
+                ? List.of()
+                : context.configuredInstallation().problems();
+    }
+
+    @Override
+    public CompletionStage<List<DiskFile>> diskFiles() {
+        return VmWorkQueue.runInBackground("list the local disks", inventory::listAll);
+    }
+
+    @Override
+    public CompletionStage<Void> remove(DiskFile file) {
+        return context.workQueue()
+                .submitStep(
+                        "remove " + file.path(),
+                        file.vm(),
+                        () -> {
+                            if (!file.movedAside() && isInUse(file)) {
+                                throw new HypervisorException(
+                                        file.path() + " is in use. Nothing was removed.", false);
+                            }
+                            inventory.remove(file);
+                        });
+    }
+
+    private boolean isInUse(DiskFile file) {
+        return context.replicas().all().stream()
+                .filter(Replica::isRunningOrExitUnreported)
+                .filter(replica -> replica.runRight().vm().equals(file.vm()))
+                .flatMap(replica -> replica.manifest().spec().disks().stream())
+                .anyMatch(disk -> disk.name().equals(file.disk()));
+    }
+
+    @Override
+    public CompletionStage<Optional<ConsoleLog>> consoleLog(VmName vm) {
+        return VmWorkQueue.runInBackground(
+                "read the serial console of " + vm,
+                () -> ConsoleLogs.readLatest(context.settings().runDir(), vm));
+    }
+
+    @Override
+    public CompletionStage<GuestChannel> open(VmName vm, GuestEndpoint endpoint) {
+        return VmWorkQueue.runInBackground(
+                "open the %s of %s".formatted(endpoint.displayName(), vm),
+                () ->
+                        findActiveReplica(vm)
+                                .orElseThrow(() ->
+                                        new HypervisorException(
+                                                "VM '%s' is not running yet".formatted(vm), false))
+                                .channels()
+                                .open(endpoint));
+    }
+
+    /** The replica here in which the VM's guest lives. */
+    private Optional<Replica> findActiveReplica(VmName vm) {
+        return context.replicas().all().stream()
+                .filter(replica -> replica.runRight().vm().equals(vm))
+                .filter(Replica::hasActiveGuest)
+                .findFirst();
+    }
+
+    @Override
+    public Optional<Duration> clockLag(VmName vm) {
+        return findActiveReplica(vm).flatMap(Replica::clockLag);
+    }
+
+    @Override
+    public CompletionStage<GuestChannel> backUp(BackupJob job) {
+        return backupLauncher.start(job);
+    }
+
+    @Override
+    public List<LockstepStatistics> lockstepStatistics() {
+        return pairs.statistics();
+    }
+
+    @Override
+    public Map<VmName, Duration> remainingSyncTimes() {
+        return syncManager.remainingTimes();
+    }
+
+    @Override
+    public Map<VmName, TransferProgress> transfers() {
+        var transfers = new HashMap<>(launcher.transfers());
+        transfers.putAll(syncManager.transfers());
+        return transfers;
+    }
+
+    @Override
+    public List<Concern> concerns(ServerName self) {
+        var concerns = new ArrayList<>(verifications.concerns());
+        loadHistory.lowDiskSpaceConcern(self).ifPresent(concerns::add);
+        return concerns;
+    }
+
+    @Override
+    public CompletionStage<GuestChannel> verify(RunRight replica, boolean repair) {
+        return context.workQueue()
+                .submit(
+                        "verify " + replica,
+                        replica.vm(),
+                        () -> verifications.start(replica, repair));
+    }
+
+    @Override
+    public BackupStore backups() {
+        return context.backups();
+    }
+
+    @Override
+    public void sampleLoad() {
+        try {
+            loadHistory.add(new LoadSampler(context.settings(), context.replicas()).read());
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    @Override
+    public LoadHistory loadHistory() {
+        return loadHistory;
+    }
+
+    @Override
+    public CompletionStage<List<String>> bridges() {
+        return VmWorkQueue.runInBackground("list the bridges", Taps::bridgesForVms);
+    }
+
+    @Override
+    public boolean hasRunningDiskJob(VmName vm) {
+        return backupLauncher.isBusy(vm);
+    }
+}

@@ -1,0 +1,318 @@
+package dev.belay.qemu;
+
+import dev.belay.decision.VmInput.Cause;
+import dev.belay.model.Incarnation;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import dev.belay.os.Await;
+import dev.belay.qemu.backup.Backup;
+import dev.belay.qemu.network.Ipv6Rule;
+import dev.belay.qemu.pair.PairMember;
+import dev.belay.qemu.pair.PairState;
+import dev.belay.qemu.replica.DiscoveredWatchdogs;
+import dev.belay.qemu.replica.WatchdogStatus;
+import dev.belay.qemu.replica.Manifest;
+import dev.belay.qemu.replica.Manifest.Phase;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.ReplicaFiles;
+import dev.belay.replica.HypervisorException;
+import dev.belay.replica.ReplicaEvent;
+import dev.belay.replica.ReplicaStatus;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * What an earlier process of the node left in the run folder: adopts what lives, and buries what
+ * does not.
+ */
+final class ReplicaReattacher {
+    private static final Logger log = LoggerFactory.getLogger(ReplicaReattacher.class);
+    private static final Duration REATTACH_TIMEOUT = Duration.ofSeconds(3);
+    private static final Duration CLEANUP_RETRY_INTERVAL = Duration.ofSeconds(2);
+
+    private final HypervisorContext context;
+    private final PairRegistry pairs;
+    private final PairSyncManager syncManager;
+
+    /** Extends what runs by the lease that this process holds for it, if any. */
+    private final Consumer<Incarnation> reapplyLease;
+
+    private final Consumer<ReplicaEvent> listener;
+
+    /** Replicas that do not run, but whose remains cannot be cleared away yet. */
+    private final Map<ReplicaFiles, ReplicaStatus> pendingCleanups = new ConcurrentHashMap<>();
+
+    private volatile List<DiscoveredWatchdogs> discoveredWatchdogs = List.of();
+
+    ReplicaReattacher(
+            HypervisorContext context,
+            PairRegistry pairs,
+            PairSyncManager syncManager,
+            Consumer<Incarnation> reapplyLease,
+            Consumer<ReplicaEvent> listener) {
+        this.context = context;
+        this.pairs = pairs;
+        this.syncManager = syncManager;
+        this.reapplyLease = reapplyLease;
+        this.listener = listener;
+    }
+
+    Collection<ReplicaStatus> pendingCleanups() {
+        return pendingCleanups.values();
+    }
+
+    /** Passes a grant on to the instances that {@link #reattachAll} is still working on. */
+    void extendDeadlines(Incarnation incarnation, long deadline) {
+        discoveredWatchdogs.forEach(watchdogs -> watchdogs.extend(incarnation, deadline));
+    }
+
+    /**
+     * All that live are known, and so get every grant, before the first of them is talked to: one
+     * that hangs costs none of the others anything.
+     */
+    List<ReplicaStatus> reattachAll() {
+        var directories = ReplicaFiles.listAll(context.settings().runDir());
+        discoveredWatchdogs = directories.stream().flatMap(files -> DiscoveredWatchdogs.of(files).stream()).toList();
+        try {
+            discoveredWatchdogs.stream().map(DiscoveredWatchdogs::incarnation).distinct().forEach(reapplyLease);
+            log.info("instances to reattach: {}", discoveredWatchdogs.size());
+            return reattachAll(directories);
+        } finally {
+            discoveredWatchdogs = List.of();
+        }
+    }
+
+    private List<ReplicaStatus> reattachAll(List<ReplicaFiles> directories) {
+        var statuses = new ArrayList<CompletionStage<Optional<ReplicaStatus>>>();
+        for (var files : directories) {
+            var liveStatus = readManifest(files).flatMap(manifest -> reattachIfAlive(files, manifest));
+            statuses.add(
+                    liveStatus.isPresent()
+                            ? CompletableFuture.completedFuture(liveStatus)
+                            : context.workQueue()
+                                    .submit(
+                                            "clean up " + files.vm(),
+                                            files.vm(),
+                                            () -> cleanUpOrScheduleRetry(files)));
+        }
+        return statuses.stream().flatMap(status -> Await.result(status).stream()).toList();
+    }
+
+    /** Takes over a replica that lives, and returns its status; empty: it does not live. */
+    private Optional<ReplicaStatus> reattachIfAlive(ReplicaFiles files, Manifest manifest) {
+        var registered = context.replicas().find(manifest.runRight());
+        if (registered.isPresent()) {
+            return registered.map(Replica::status);
+        }
+        if (manifest.phase() != Phase.RUNNING
+                || !essentialProcess(files, manifest)
+                        .map(process -> process.program().isAlive())
+                        .orElse(false)) {
+            return Optional.empty();
+        }
+        var replica = new Replica(manifest, files, context.cleaner(), listener);
+        context.replicas().add(replica);
+        context.packetFilter().reattach(replica.taps());
+        var member = reattachPair(replica);
+        var lockstepPrimary =
+                member.filter(pairMember ->
+                        !pairMember.state().isSecondary()
+                                && pairMember.state().address().purpose() == PairPurpose.LOCKSTEP);
+        restoreIpv6Rules(replica, lockstepPrimary.isPresent());
+        reapplyLease.accept(replica.runRight().incarnation());
+        log.info("{} is still running; reattaching", replica.runRight());
+        Thread.ofVirtual()
+                .name("adopt " + replica.runRight())
+                .start(() -> {
+                    replica.connections().reattach(REATTACH_TIMEOUT);
+                    member.filter(pairMember -> pairMember.state().stage() == PairState.Stage.RAISING)
+                            .ifPresent(this::abortSync);
+                    lockstepPrimary.filter(pairMember -> pairMember.state().isJoined()).ifPresent(this::resumeHoldingIpv6);
+                    member.filter(PairMember::isBorrowing).ifPresent(this::resumeOnMirrorDisks);
+                    // Whoever waited for a backup went with the earlier process.
+                    Backup.removeStaleSnapshot(replica, () -> context.vmsInBackupOrResize().contains(replica.runRight().vm()));
+                });
+        return Optional.of(replica.status());
+    }
+
+    /** The packet filter's rules are rebuilt from this later. */
+    private void restoreIpv6Rules(Replica replica, boolean isLockstepPrimary) {
+        for (int i = 0; i < replica.taps().size(); i++) {
+            var rule = Ipv6Rule.forStandaloneGuest(replica.manifest().spec().nics().get(i));
+            context.packetFilter()
+                    .setIpv6(
+                            replica.taps().get(i),
+                            isLockstepPrimary && rule == Ipv6Rule.PASS ? Ipv6Rule.HOLD : rule);
+        }
+    }
+
+    /** QEMU may not be answering yet, so this retries for as long as the instance runs. */
+    private void resumeHoldingIpv6(PairMember member) {
+        var replica = member.replica();
+        do {
+            try {
+                member.heldIpv6().start();
+                return;
+            } catch (IOException | RuntimeException e) {
+                log.warn("{}: IPv6 is blocked; retrying: {}", replica.runRight(), e.toString());
+            }
+        } while (Await.sleepMillis(REATTACH_TIMEOUT.toMillis())
+                && replica.isRunning()
+                && !replica.isDetached());
+    }
+
+    /** A mirror lives by its disks, whatever became of a QEMU that waited there for its guest. */
+    private static Optional<Manifest.WatchedProcess> essentialProcess(ReplicaFiles files, Manifest manifest) {
+        try {
+            return PairState.read(files)
+                            .filter(pairState -> pairState.stage() == PairState.Stage.MIRRORING)
+                            .isPresent()
+                    ? manifest.storage()
+                    : manifest.mainProcess();
+        } catch (IOException e) {
+            log.warn("{}: cannot read the replication state", manifest.runRight(), e);
+            return manifest.mainProcess();
+        }
+    }
+
+    private Optional<PairMember> reattachPair(Replica replica) {
+        try {
+            return pairs.reattach(replica);
+        } catch (IOException e) {
+            // It may be a secondary: nothing of it gets out before somebody has looked.
+            context.packetFilter().mute(replica.taps());
+            log.error(
+                    "{}: cannot read the replication state, so its network output is blocked. Stop and start the VM.",
+                    replica.runRight(),
+                    e);
+            return Optional.empty();
+        }
+    }
+
+    /**
+     * Lets a guest go on that borrows its disks: an earlier process may have died before it did.
+     */
+    private void resumeOnMirrorDisks(PairMember member) {
+        try {
+            context.workQueue().runStepExclusively(member.replica().runRight().vm(), member::borrowDisks);
+        } catch (IOException | RuntimeException e) {
+            log.warn("{} could not resume on the other server's disks", member.replica().runRight(), e);
+        }
+    }
+
+    private void abortSync(PairMember member) {
+        try {
+            context.workQueue().runStepExclusively(member.replica().runRight().vm(), () -> syncManager.rollBackIfCurrent(member));
+        } catch (IOException | RuntimeException e) {
+            log.error(
+                    "{}: could not roll back an interrupted sync; will retry when ordered to run standalone",
+                    member.replica().runRight(),
+                    e);
+        }
+    }
+
+    /**
+     * Clears a dead replica away. If that fails it counts as running, and keeps no other from being
+     * adopted.
+     */
+    private Optional<ReplicaStatus> cleanUpOrScheduleRetry(ReplicaFiles files) {
+        try {
+            return cleanUp(files);
+        } catch (IOException | RuntimeException e) {
+            var reason =
+                    "the instance has exited, but counts as running because cleanup failed: "
+                            + (e instanceof HypervisorException ? e.getMessage() : e.toString());
+            log.error(
+                    "{} {}: {} Retrying every {} s; other VMs on this server are not affected.",
+                    files.vm(),
+                    files.epoch(),
+                    reason,
+                    CLEANUP_RETRY_INTERVAL.toSeconds());
+            var savedRunRight = readManifest(files).map(Manifest::runRight);
+            var status = savedRunRight.map(runRight -> new ReplicaStatus(runRight, true, reason));
+            if (status.isPresent() && pendingCleanups.put(files, status.get()) == null) {
+                Thread.ofVirtual()
+                        .name("bury-" + files.vm())
+                        .start(() -> retryCleanup(files, savedRunRight.get()));
+            }
+            return status;
+        }
+    }
+
+    private void retryCleanup(ReplicaFiles files, RunRight runRight) {
+        while (Await.sleepMillis(CLEANUP_RETRY_INTERVAL.toMillis())) {
+            try {
+                var status = context.workQueue().runExclusively(files.vm(), () -> cleanUp(files));
+                pendingCleanups.remove(files);
+                listener.accept(
+                        new ReplicaEvent.Exited(
+                                runRight,
+                                Cause.DIED,
+                                status.map(ReplicaStatus::detail)
+                                        .orElse("the instance was cleaned up")));
+                return;
+            } catch (IOException | RuntimeException e) {
+                log.debug("{}: cleanup failed again", runRight, e);
+            }
+        }
+    }
+
+    private Optional<ReplicaStatus> cleanUp(ReplicaFiles files) throws IOException {
+        var manifest = readManifest(files);
+        if (manifest.isEmpty()) {
+            // Not even its manifest was whole: nothing was started.
+            context.cleaner().killAndRemove(files, manifest);
+            files.delete();
+            return Optional.empty();
+        }
+        return Optional.of(cleanUp(new Replica(manifest.get(), files, context.cleaner(), listener)));
+    }
+
+    /**
+     * Notes the end of a replica that ended while no process looked, or was never started to the
+     * end.
+     */
+    private ReplicaStatus cleanUp(Replica replica) throws IOException {
+        var files = replica.files();
+        var manifest = replica.manifest();
+        if (manifest.phase() != Phase.ENDED) {
+            var exitReason =
+                    manifest.phase() == Phase.STARTING
+                            ? "startup was interrupted"
+                            : describeExit(files, manifest);
+            context.cleaner().killAndRemove(files, Optional.of(manifest));
+            manifest = manifest.toEnded(exitReason);
+            manifest.write(files.manifest());
+        } else {
+            // Kept for a successor that this node's last process did not live to start.
+            context.cleaner().removeTaps(manifest);
+        }
+        return new ReplicaStatus(manifest.runRight(), false, manifest.exitReason().orElse("ended"));
+    }
+
+    private static String describeExit(ReplicaFiles files, Manifest manifest) {
+        return WatchdogStatus.read(files.watchdogStatus(manifest.mainRole()))
+                .map(status -> manifest.mainProcessName() + ": " + status.exitDescription())
+                .orElse(manifest.mainProcessName() + " exited with unknown status");
+    }
+
+    static Optional<Manifest> readManifest(ReplicaFiles files) {
+        try {
+            return Manifest.read(files.manifest());
+        } catch (IOException e) {
+            log.error("Cannot read the manifest in {}", files.dir(), e);
+            return Optional.empty();
+        }
+    }
+}

@@ -1,0 +1,547 @@
+package dev.belay.qemu;
+
+import dev.belay.decision.DiskHistory;
+import dev.belay.model.Epoch;
+import dev.belay.model.Firmware;
+import dev.belay.model.ProtectionLevel;
+import dev.belay.model.PairAddress;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import dev.belay.model.VmSpec;
+import dev.belay.os.Await;
+import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.network.PacketFilter;
+import dev.belay.qemu.network.Ipv6Rule;
+import dev.belay.qemu.network.Taps;
+import dev.belay.qemu.network.VlanPort;
+import dev.belay.qemu.pair.ColoSecondary;
+import dev.belay.qemu.pair.FlushCounter;
+import dev.belay.qemu.pair.MigrationTarget;
+import dev.belay.qemu.pair.ChecksumProvider;
+import dev.belay.qemu.pair.PairCommand;
+import dev.belay.qemu.pair.PairQmp;
+import dev.belay.qemu.pair.PairState;
+import dev.belay.qemu.pair.UnflushedOverlays;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.BootIndexes;
+import dev.belay.qemu.replica.LibvirtGuest;
+import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replica.ReplicaCleaner;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.ReplicaAccess;
+import dev.belay.qemu.replica.ReplicaFiles.Role;
+import dev.belay.qemu.replica.CloudInitSeedIso;
+import dev.belay.qemu.replica.StorageDaemon;
+import dev.belay.qemu.replica.StuckQemu;
+import dev.belay.qemu.replica.TpmEmulator;
+import dev.belay.qemu.replica.XenGuest;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongSupplier;
+import java.util.stream.IntStream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the steps that start one replica. An abort or an expired lease can stop the sequence at any
+ * step. All methods block.
+ */
+final class ReplicaStartSequence {
+    private static final Logger log = LoggerFactory.getLogger(ReplicaStartSequence.class);
+    private static final Duration GUEST_RESUME_TIMEOUT = Duration.ofSeconds(10);
+
+    /**
+     * How long one attempt waits for a disk lock. NFS releases a failed server's locks after 90 s,
+     * which retries cover. A longer wait would delay reporting that something else is using the
+     * disk.
+     */
+    private static final Duration DISK_LOCK_TIMEOUT = Duration.ofSeconds(30);
+
+    private final QemuSettings settings;
+    private final QemuInstallation installation;
+    private final PacketFilter packetFilter;
+    private final ReplicaCleaner cleaner;
+    private final Replica replica;
+
+    /** Supplies the latest lease deadline for this run right. Throws if the lease has expired. */
+    private final LongSupplier leaseDeadline;
+
+    private final Runnable abortCheck;
+    private final DiskFiles disks;
+    private final StartupCopyTracker copyTracker;
+    private final ReplicaAccess access;
+    private final ReplicaProcesses processes;
+    private final Confinement confinement;
+    private final int clusterVersion;
+
+    /** The base epoch returned by {@link DiskCopyFiles#prepareForSync}. */
+    private Optional<Epoch> baseEpoch = Optional.empty();
+
+    /** True once the guest's CPUs may have started. */
+    private boolean guestMayHaveRun;
+
+    /** Decided once, because the taps and the processes must agree. */
+    private boolean confined;
+
+    ReplicaStartSequence(
+            QemuInstallation installation,
+            Confinement confinement,
+            int clusterVersion,
+            PacketFilter packetFilter,
+            ReplicaCleaner cleaner,
+            Replica replica,
+            LongSupplier leaseDeadline,
+            Runnable abortCheck,
+            StartupCopyTracker copyTracker) {
+        this.copyTracker = copyTracker;
+        this.settings = installation.settings();
+        this.installation = installation;
+        this.packetFilter = packetFilter;
+        this.cleaner = cleaner;
+        this.replica = replica;
+        this.leaseDeadline = leaseDeadline;
+        this.abortCheck = abortCheck;
+        this.disks = new DiskFiles(settings);
+        this.access = new ReplicaAccess(settings, replica);
+        this.confinement = confinement;
+        this.processes = new ReplicaProcesses(settings, replica, leaseDeadline, abortCheck);
+        this.clusterVersion = clusterVersion;
+    }
+
+    /** Returns once the guest's CPUs are running. Cleans up on failure. */
+    void run(DiskHistory history) throws IOException {
+        runWithRollback(
+                replica.manifest().spec().runsOnXen() ? () -> startOnXen(history) : () -> startStandalone(history));
+    }
+
+    /**
+     * Starts the receiving side of lockstep, a mirror or a migration. Returns once QEMU (for a
+     * mirror, the storage daemon) is listening for the primary. Cleans up on failure.
+     */
+    void runAsSecondary(PairPurpose purpose, RunRight primary, DiskHistory history) throws IOException {
+        runWithRollback(() -> {
+            switch (purpose) {
+                case LOCKSTEP -> startLockstepSecondary(primary, history);
+                case MIRROR -> startMirror(primary, history);
+                case MIGRATION -> startMigrationTarget(primary, history);
+            }
+        });
+    }
+
+    private void runWithRollback(Await.Step steps) throws IOException {
+        try {
+            Files.createDirectories(replica.files().dir());
+            // Write the manifest first, so that crash recovery can find anything created below.
+            replica.saveManifest(replica.manifest());
+            StuckQemu.requireExited(replica.files());
+            confined = confinement.shouldConfine();
+            steps.run();
+        } catch (IOException | RuntimeException | Error e) {
+            rollBack();
+            if (guestMayHaveRun || e instanceof Error) {
+                throw e;
+            }
+            throw toGuestNeverRanError(e);
+        }
+    }
+
+    private HypervisorException toGuestNeverRanError(Throwable cause) {
+        if (cause instanceof HypervisorException hypervisorError) {
+            return hypervisorError.withGuestNeverRan();
+        }
+        log.warn("{} failed to start", replica.runRight(), cause);
+        return new HypervisorException(
+                        "Could not start " + replica.runRight() + ": " + describe(cause), true)
+                .withGuestNeverRan();
+    }
+
+    private static String describe(Throwable cause) {
+        return cause instanceof FileSystemException fileError && fileError.getReason() != null
+                ? "%s: %s".formatted(fileError.getFile(), fileError.getReason())
+                : cause.toString();
+    }
+
+    private void startStandalone(DiskHistory history) throws IOException {
+        var runRight = replica.runRight();
+        var spec = replica.manifest().spec();
+        abortCheck.run();
+        // Storage and network setup are independent and each spawns several processes.
+        Await.runConcurrently(
+                () -> {
+                    if (!spec.disks().isEmpty()) {
+                        startStorage(
+                                runRight,
+                                spec,
+                                prepareDisks(history),
+                                allDiskIndexes(spec),
+                                history.hasRun() && !DiskFiles.writableSharedIndexes(spec).isEmpty());
+                        new StorageDaemon(settings, replica.storageQmp())
+                                .handOverToQemu(runRight, spec, allDiskIndexes(spec));
+                    }
+                },
+                () -> connectNetwork(spec));
+        abortCheck.run();
+        var qmp =
+                spec.adopted().isPresent()
+                        ? startInLibvirt(false, Map.of())
+                        : startQemu(
+                                QemuCommand.qemuArgs(
+                                        installation.guestSettings(),
+                                        installation.machineType(firmware()),
+                                        runRight,
+                                        spec,
+                                        replica.files(),
+                                        replica.taps(),
+                                        replica.manifest().nbdPort()));
+        BootIndexes.restoreAtNextReset(spec, qmp, GUEST_RESUME_TIMEOUT);
+        abortCheck.run();
+        packetFilter.openAndWait(replica.taps(), leaseDeadline.getAsLong());
+        // Final lease check before the guest can send anything (safety.md 11).
+        replica.watchdogs().extend(leaseDeadline.getAsLong());
+        disks.markInUse(runRight);
+        replica.saveManifest(replica.manifest().toRunning());
+        replica.onGuestStarting();
+        guestMayHaveRun = true;
+        Await.result(qmp.execute("cont", GUEST_RESUME_TIMEOUT));
+        if (!replica.markRunning()) {
+            throw processes.earlyExitError("QEMU", Role.QEMU);
+        }
+        replica.watchdogs().enablePausing();
+        log.info("{} is running", runRight);
+    }
+
+    /**
+     * Creates new disks now, and returns what is left to do while the storage daemon starts. A
+     * brief loss of the lease kills a starting daemon, which must not cost hours of copying.
+     */
+    private DiskPreparer prepareDisks(DiskHistory history) throws IOException {
+        if (history.hasRun() && history.newDiskNames().isEmpty()) {
+            return (_, epoch) -> copyTracker.prepare(disks, epoch, history);
+        }
+        copyTracker.prepare(disks, replica.runRight().epoch(), history);
+        return (_, _) -> {};
+    }
+
+    private void startOnXen(DiskHistory history) throws IOException {
+        var spec = replica.manifest().spec();
+        // The storage daemon has to mount its exports.
+        confined = false;
+        abortCheck.run();
+        startStorage(replica.runRight(), spec, prepareDisks(history), allDiskIndexes(spec), history.hasRun());
+        var guest = new XenGuest(replica);
+        guest.create(new StorageDaemon(settings, replica.storageQmp()));
+        packetFilter.release(replica.taps());
+        packetFilter.install(replica.taps(), false);
+        abortCheck.run();
+        packetFilter.openAndWait(replica.taps(), leaseDeadline.getAsLong());
+        replica.watchdogs().extend(leaseDeadline.getAsLong());
+        replica.onGuestStarting();
+        guestMayHaveRun = true;
+        guest.resume();
+        // Only now: a later process of the node would leave a paused domain as it is.
+        replica.saveManifest(replica.manifest().toRunning());
+        if (!replica.markRunning()) {
+            throw processes.earlyExitError("The storage daemon", Role.STORAGE);
+        }
+        replica.watchMainProcess();
+        log.info("{} is running on Xen", replica.runRight());
+    }
+
+    private void startLockstepSecondary(RunRight primary, DiskHistory history) throws IOException {
+        var spec = replica.manifest().spec();
+        prepareForIncomingGuest((vmSpec, epoch) -> baseEpoch = disks.prepareSecondary(vmSpec, epoch, history), allDiskIndexes(spec), true);
+        UnflushedOverlays.disableFlushes(replica.files(), clusterVersion);
+        var qmp =
+                startQemu(
+                        PairCommand.secondaryArgs(
+                                installation.guestSettings(),
+                                installation.machineType(firmware()),
+                                replica.manifest(),
+                                replica.files()));
+        abortCheck.run();
+        var pairQmp = new PairQmp(replica.runRight(), () -> qmp);
+        var address = new ColoSecondary(settings, replica).listen(pairQmp);
+        offerPartialResync(pairQmp, PairPurpose.LOCKSTEP);
+        markPrepared(primary, address);
+    }
+
+    private void startMigrationTarget(RunRight primary, DiskHistory history) throws IOException {
+        var spec = replica.manifest().spec();
+        prepareForIncomingGuest(
+                (vmSpec, epoch) -> baseEpoch = disks.prepareMigrationTarget(vmSpec, epoch, history),
+                DiskFiles.concurrentlyOpenableIndexes(spec),
+                false);
+        access.allowDisks(DiskFiles.writableSharedIndexes(spec));
+        var qmp = startTargetQemu(disks.sizesOfDisksOpenedAfterMigration(spec));
+        abortCheck.run();
+        offerPartialResync(storageQmp(), PairPurpose.MIGRATION);
+        markPrepared(
+                primary,
+                new MigrationTarget(settings, replica, new PairQmp(replica.runRight(), () -> qmp))
+                        .listen());
+    }
+
+    /** Sets up storage and muted taps for a QEMU that receives its guest from another server. */
+    private void prepareForIncomingGuest(DiskPreparer preparer, List<Integer> exportedDiskIndexes, boolean comparedTrafficOnly)
+            throws IOException {
+        var spec = replica.manifest().spec();
+        abortCheck.run();
+        Await.runConcurrently(
+                () -> {
+                    if (!spec.disks().isEmpty()) {
+                        startStorage(replica.runRight(), spec, preparer, exportedDiskIndexes);
+                    }
+                },
+                () -> createMutedTaps(comparedTrafficOnly));
+        abortCheck.run();
+    }
+
+    /** Keeps the taps out of their bridges, because the running guest uses the same addresses. */
+    private void createMutedTaps(boolean comparedTrafficOnly) {
+        recreateTaps(replica.taps(), comparedTrafficOnly);
+        configureNics();
+        packetFilter.mute(replica.taps());
+        Taps.bringUp(replica.taps());
+    }
+
+    private void markPrepared(RunRight primary, PairAddress listenAddress) throws IOException {
+        var address = listenAddress.withBaseEpoch(baseEpoch);
+        replica.watchdogs().extend(leaseDeadline.getAsLong());
+        new PairState(PairState.Stage.PREPARED, primary, address).write(replica.files());
+        replica.saveManifest(replica.manifest().toRunning());
+        replica.onGuestStarting();
+        if (!replica.markRunning()) {
+            throw processes.earlyExitError("QEMU", Role.QEMU);
+        }
+        log.info("{} is waiting for {} at {}", replica.runRight(), primary, address);
+    }
+
+    private void startMirror(RunRight primary, DiskHistory history) throws IOException {
+        var runRight = replica.runRight();
+        var spec = replica.manifest().spec();
+        abortCheck.run();
+        startStorage(
+                runRight,
+                spec,
+                (vmSpec, epoch) -> baseEpoch = disks.prepareMirror(vmSpec, epoch, history),
+                spec.mirroredDiskIndexes());
+        abortCheck.run();
+        offerPartialResync(storageQmp(), PairPurpose.MIRROR);
+        replica.watchdogs().extend(leaseDeadline.getAsLong());
+        var address =
+                PairAddress.forMirror(settings.nbdAddress(), replica.manifest().nbdPort())
+                        .withBaseEpoch(baseEpoch);
+        new PairState(PairState.Stage.MIRRORING, primary, address).write(replica.files());
+        replica.saveManifest(replica.manifest().toRunning());
+        replica.onGuestStarting();
+        if (!replica.markRunning()) {
+            throw processes.earlyExitError("The storage daemon", Role.STORAGE);
+        }
+        replica.watchMainProcess();
+        log.info("{} is waiting for a disk sync from {} at {}", runRight, primary, address);
+    }
+
+    private PairQmp storageQmp() {
+        return new PairQmp(replica.runRight(), replica::storageQmp);
+    }
+
+    /** Exports what the primary needs to copy only the differences. */
+    private void offerPartialResync(PairQmp exporter, PairPurpose purpose) throws IOException {
+        FlushCounter.export(settings, replica, exporter, clusterVersion);
+        ChecksumProvider.offer(settings, replica, exporter, purpose);
+    }
+
+    /**
+     * Starts a migration target next to a mirror's storage daemon, for the guest that is using the
+     * mirror's disks. On failure the mirror is unchanged.
+     *
+     * @return the address on which the target listens
+     */
+    PairAddress startTargetOnMirror(List<String> taps) throws IOException {
+        replica.setAwaitingMigration(true);
+        try {
+            confined = confinement.shouldConfine();
+            replica.saveManifest(replica.manifest().withTaps(taps));
+            createMutedTaps(false);
+            abortCheck.run();
+            var qmp = startTargetQemu(Map.of());
+            return new MigrationTarget(settings, replica, new PairQmp(replica.runRight(), () -> qmp))
+                    .listen();
+        } catch (IOException | RuntimeException | Error e) {
+            replica.removeMigrationTarget();
+            throw e;
+        }
+    }
+
+    /** Recreates the taps and their packet filter rules, replacing any existing ones. */
+    private void recreateTaps(List<String> taps, boolean comparedTrafficOnly) {
+        Taps.delete(taps);
+        packetFilter.release(taps);
+        Taps.create(taps, confined);
+        packetFilter.install(taps, comparedTrafficOnly);
+    }
+
+    /**
+     * Installs the packet filter before attaching the taps to their bridges. Taps left by the
+     * previous epoch are reused, with their output still blocked.
+     */
+    private void connectNetwork(VmSpec spec) {
+        boolean comparedTrafficOnly = spec.level() == ProtectionLevel.SYSTEM;
+        recreateTaps(
+                replica.taps().stream()
+                        .filter(tap -> !(packetFilter.isInstalled(tap, comparedTrafficOnly) && isReusableTap(tap)))
+                        .toList(),
+                comparedTrafficOnly);
+        configureNics();
+        replica.attachTapsToBridges();
+    }
+
+    /** A reused tap may have had other settings. */
+    private void configureNics() {
+        var nics = replica.manifest().spec().nics();
+        for (int i = 0; i < nics.size(); i++) {
+            var tap = replica.taps().get(i);
+            packetFilter.setIpv6(tap, Ipv6Rule.forStandaloneGuest(nics.get(i)));
+            VlanPort.configure(tap, nics.get(i));
+        }
+    }
+
+    private boolean isReusableTap(String tap) {
+        return confined ? Taps.existsForConfinedQemu(tap) : Taps.exists(tap);
+    }
+
+    private Firmware firmware() {
+        return replica.manifest().spec().firmware();
+    }
+
+    private interface DiskPreparer {
+        void prepare(VmSpec spec, Epoch epoch) throws IOException;
+    }
+
+    private static List<Integer> allDiskIndexes(VmSpec spec) {
+        return IntStream.range(0, spec.disks().size()).boxed().toList();
+    }
+
+    private void startStorage(RunRight runRight, VmSpec spec, DiskPreparer preparer, List<Integer> exportedDiskIndexes)
+            throws IOException {
+        startStorage(runRight, spec, preparer, exportedDiskIndexes, false);
+    }
+
+    /**
+     * @param mayBeLocked whether a server that previously ran this VM may still hold a disk lock
+     */
+    private void startStorage(
+            RunRight runRight, VmSpec spec, DiskPreparer preparer, List<Integer> exportedDiskIndexes, boolean mayBeLocked)
+            throws IOException {
+        var files = replica.files();
+        var qmp = new AtomicReference<QmpClient>();
+        access.beforeStorageStart(confined);
+        // Safe in parallel: the daemon opens disks only on request.
+        Await.runConcurrently(
+                () -> {
+                    processes.start(Role.STORAGE, QemuCommand.storageDaemonArgs(settings, files));
+                    qmp.set(
+                            processes.connect(
+                                    "The storage daemon",
+                                    Role.STORAGE,
+                                    replica.connections()::connectStorage));
+                },
+                () -> {
+                    preparer.prepare(spec, runRight.epoch());
+                    access.allowDisks(exportedDiskIndexes);
+                });
+        abortCheck.run();
+        var storage = new StorageDaemon(settings, qmp.get());
+        var port =
+                mayBeLocked
+                        ? storage.listenAndServeWhenUnlocked(
+                                runRight, spec, disks, exportedDiskIndexes, DISK_LOCK_TIMEOUT, abortCheck)
+                        : storage.serve(runRight, spec, disks, exportedDiskIndexes);
+        replica.saveManifest(replica.manifest().withNbdPort(port));
+    }
+
+    /**
+     * @param remoteDiskSizes the sizes of the disks that the source still has open, by their numbers
+     */
+    private QmpClient startTargetQemu(Map<Integer, Long> remoteDiskSizes) throws IOException {
+        return replica.manifest().spec().adopted().isPresent()
+                ? startInLibvirt(true, remoteDiskSizes)
+                : startQemu(
+                        PairCommand.migrationTargetArgs(
+                                installation.guestSettings(),
+                                installation.machineType(firmware()),
+                                replica.manifest(),
+                                replica.files(),
+                                remoteDiskSizes));
+    }
+
+    private QmpClient startInLibvirt(boolean receivesMigration, Map<Integer, Long> remoteDiskSizes)
+            throws IOException {
+        var spec = replica.manifest().spec();
+        var arguments =
+                new ArrayList<String>(receivesMigration ? List.of("-incoming", "defer") : List.of());
+        allDiskIndexes(spec)
+                .forEach(i ->
+                        arguments.addAll(
+                                PairCommand.diskNodeArgs(settings, replica.manifest(), remoteDiskSizes, i)));
+        log.info(
+                "{} is starting in libvirt with the extra arguments {}",
+                replica.runRight(),
+                arguments);
+        var directory = replica.libvirt().createStartDirectory();
+        if (spec.tpmDiskIndex().isPresent()) {
+            startTpm(receivesMigration);
+        }
+        processes.attachWatchdog(replica.libvirt().launchQemu(directory, arguments));
+        var qmp = processes.connect("QEMU", Role.QEMU, replica.connections()::connectQemu);
+        LibvirtGuest.closePlaceholders(qmp, directory);
+        return qmp;
+    }
+
+    private QmpClient startQemu(List<String> command) throws IOException {
+        CloudInitSeedIso.write(replica);
+        log.info("{} is starting with command line {}", replica.runRight(), command);
+        if (replica.manifest().spec().tpmDiskIndex().isPresent()) {
+            startTpm(command.contains("-incoming"));
+        }
+        access.beforeQemuStart(confined);
+        processes.start(Role.QEMU, command);
+        var qmp = processes.connect("QEMU", Role.QEMU, replica.connections()::connectQemu);
+        access.revokeStartupGrants();
+        if (command.contains("-incoming")) {
+            installation.requireSameAccelerator(
+                    replica.runRight(), new PairQmp(replica.runRight(), () -> qmp));
+        }
+        return qmp;
+    }
+
+    private void startTpm(boolean receivesMigration) throws IOException {
+        var emulator = new TpmEmulator(installation.settings(), replica);
+        emulator.prepare(confined);
+        if (!receivesMigration) {
+            emulator.restore();
+        }
+        processes.start(Role.TPM, emulator.command());
+        processes.awaitSocket("The TPM emulator", Role.TPM, replica.files().tpmSocket());
+    }
+
+    private void rollBack() {
+        try {
+            cleaner.killAndRemove(replica.files(), Optional.of(replica.manifest()));
+            replica.files().delete();
+        } catch (IOException | RuntimeException e) {
+            // Keep the manifest so that a later stop, start or clean finds the leftovers.
+            log.error("{}: cleanup failed", replica.runRight(), e);
+        }
+    }
+}

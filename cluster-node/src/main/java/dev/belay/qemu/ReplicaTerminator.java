@@ -1,0 +1,193 @@
+package dev.belay.qemu;
+
+import dev.belay.model.Epoch;
+import dev.belay.model.VmName;
+import dev.belay.os.Await;
+import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.network.Taps;
+import dev.belay.qemu.replica.Manifest.Phase;
+import dev.belay.qemu.replica.ReplicaCleaner;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.ReplicaFiles;
+import dev.belay.replica.HypervisorException;
+import dev.belay.replica.PairRole;
+import dev.belay.replica.StopMode;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Ends replicas and clears away what is left of them. */
+final class ReplicaTerminator {
+    private static final Logger log = LoggerFactory.getLogger(ReplicaTerminator.class);
+    private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(12);
+    private static final Duration TAP_RETENTION = Duration.ofSeconds(10);
+
+    private final HypervisorContext context;
+    private final PairRegistry pairs;
+
+    ReplicaTerminator(HypervisorContext context, PairRegistry pairs) {
+        this.context = context;
+        this.pairs = pairs;
+    }
+
+    /**
+     * Ends the VM's replicas up to this epoch, after whatever is being done with them.
+     *
+     * @return that a guest was asked, and had to be killed
+     */
+    Optional<String> stop(VmName vm, Epoch maxEpoch, StopMode mode) throws IOException {
+        // What is being done with them may wait for their disks, and we for it.
+        context.replicas().all().stream()
+                .filter(replica -> replica.runRight().vm().equals(vm))
+                .filter(replica -> !replica.runRight().epoch().isAfter(maxEpoch))
+                .forEach(replica -> shortenShutdown(replica, mode));
+        return context.workQueue().runExclusively(vm, () -> terminateUpTo(vm, maxEpoch, mode));
+    }
+
+    /** Shortens a shutdown that already waits for this guest. */
+    private static void shortenShutdown(Replica replica, StopMode mode) {
+        switch (mode) {
+            case SHUTDOWN -> {}
+            case LEAVE -> replica.powerButton().shortenTimeout(StopMode.SERVER_SHUTDOWN_TIMEOUT);
+            case KILL -> replica.killMainProcess();
+        }
+    }
+
+    private Optional<String> terminateUpTo(VmName vm, Epoch maxEpoch, StopMode mode) throws IOException {
+        var killNotices = new ArrayList<String>();
+        for (var files : ReplicaFiles.listForVm(context.settings().runDir(), vm)) {
+            if (!files.epoch().isAfter(maxEpoch)) {
+                terminate(files, mode, List.of()).ifPresent(killNotices::add);
+            }
+        }
+        return killNotices.stream().findFirst();
+    }
+
+    /**
+     * Ends one replica, whatever is left of it, and forgets it.
+     *
+     * @param tapsToKeep taps that the next epoch takes over
+     * @return that its guest was asked, and had to be killed
+     */
+    Optional<String> terminate(ReplicaFiles files, StopMode mode, List<String> tapsToKeep)
+            throws IOException {
+        var replica = context.replicas().find(files).orElse(null);
+        var killNotice = Optional.<String>empty();
+        if (replica != null) {
+            // A secondary's guest only follows; nobody asks it anything.
+            if (mode != StopMode.KILL
+                    && replica.isRunning()
+                    && !(replica.status().pairRole() instanceof PairRole.Secondary)) {
+                killNotice =
+                        replica.powerButton()
+                                .pressUntilPoweredOff(
+                                        mode == StopMode.LEAVE
+                                                ? StopMode.SERVER_SHUTDOWN_TIMEOUT
+                                                : replica.shutdownTimeout());
+            }
+            replica.killMainProcess();
+            // Also when it ended by itself: its clearing away may still go on.
+            if (!replica.awaitExit(EXIT_TIMEOUT)) {
+                log.warn("{} was killed, but its exit is not confirmed yet", replica.runRight());
+            }
+            replica.awaitPairClosed();
+        }
+        if (replica == null || !replica.isCleanedUp()) {
+            context.cleaner().killAndRemoveExceptTaps(tapsToKeep, files, ReplicaReattacher.readManifest(files));
+        } else {
+            context.cleaner().removeTapsExcept(tapsToKeep, replica.manifest());
+        }
+        files.delete();
+        if (replica != null) {
+            pairs.onReplicaEnded(replica.runRight());
+            context.replicas().remove(replica);
+        }
+        return killNotice;
+    }
+
+    /** Kills everything that Belay ever started here, and removes what it needed. */
+    void killAllAndCleanUp() throws IOException {
+        // As a stop does: no work under way waits for them any longer.
+        context.replicas().all().forEach(Replica::killMainProcess);
+        terminateAll();
+        ReplicaCleaner.killAll(ReplicaCleaner.findProcessesUsing(ReplicaFiles.root(context.settings().runDir())));
+        Taps.delete(Taps.devicesWithPrefix(context.tapNames().prefix()));
+        context.packetFilter().destroy();
+        removeStaleFiles();
+    }
+
+    /** Ends every replica here. One that cannot be ended keeps none of the others alive. */
+    private void terminateAll() {
+        var failures = new ArrayList<String>();
+        for (var files : ReplicaFiles.listAll(context.settings().runDir())) {
+            try {
+                context.workQueue().runStepExclusively(files.vm(), () -> terminate(files, StopMode.KILL, List.of()));
+            } catch (IOException | RuntimeException e) {
+                failures.add(files.vm() + " " + files.epoch() + ": " + e.getMessage());
+            }
+        }
+        if (!failures.isEmpty()) {
+            throw new HypervisorException("Could not stop " + String.join("; ", failures), false);
+        }
+    }
+
+    /** Removes old files of VMs. If a disk refuses that, they stay: they are in nobody's way. */
+    private void removeStaleFiles() {
+        try {
+            removeOverlays();
+            context.diskCopies().removeStaleOverlays();
+        } catch (IOException e) {
+            log.warn("Could not remove stale VM files from {}", context.settings().disksDir(), e);
+        }
+    }
+
+    private void removeOverlays() throws IOException {
+        var directory = DiskFiles.overlayDirectory(context.settings().disksDir());
+        if (Files.isDirectory(directory)) {
+            try (var overlays = Files.newDirectoryStream(directory, "*-*.e[0-9]*.qcow2")) {
+                for (var overlay : overlays) {
+                    Files.delete(overlay);
+                }
+            }
+        }
+    }
+
+    /**
+     * Returns at once. The next epoch takes the taps over when it starts here soon; it may start
+     * elsewhere, or never.
+     */
+    void removeTapsLater(VmName vm) {
+        Thread.ofVirtual()
+                .name("taps-" + vm)
+                .start(() -> {
+                    if (Await.sleepMillis(TAP_RETENTION.toMillis())) {
+                        removeTaps(vm);
+                    }
+                });
+    }
+
+    private void removeTaps(VmName vm) {
+        try {
+            context.workQueue()
+                    .runStepExclusively(
+                            vm,
+                            () -> {
+                                var manifests =
+                                        ReplicaFiles.listForVm(context.settings().runDir(), vm).stream()
+                                                .flatMap(files ->
+                                                        ReplicaReattacher.readManifest(files).stream())
+                                                .toList();
+                                if (manifests.stream().allMatch(manifest -> manifest.phase() == Phase.ENDED)) {
+                                    manifests.forEach(context.cleaner()::removeTaps);
+                                }
+                            });
+        } catch (IOException | RuntimeException e) {
+            log.warn("Could not remove the tap devices of {}", vm, e);
+        }
+    }
+}

@@ -1,0 +1,117 @@
+package dev.belay.qemu;
+
+import dev.belay.decision.VmInput.Timing;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import dev.belay.qemu.host.LapTimer;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.network.PacketFilter;
+import dev.belay.qemu.pair.PrimaryDetacher;
+import dev.belay.qemu.pair.MigrationTarget;
+import dev.belay.qemu.pair.PairMember;
+import dev.belay.qemu.pair.PairState;
+import dev.belay.qemu.replica.GuestPriority;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.ReplicaAccess;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.util.List;
+import java.util.function.ToLongFunction;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Halves that the journal has picked go on alone. */
+final class SoloTransition {
+    private static final Logger log = LoggerFactory.getLogger(SoloTransition.class);
+
+    private final QemuSettings settings;
+    private final PacketFilter packetFilter;
+    private final PairRegistry pairs;
+    private final PairSyncManager syncManager;
+
+    /** The deadline of a right's lease; fails when it is over. */
+    private final ToLongFunction<RunRight> leaseDeadline;
+
+    SoloTransition(
+            QemuSettings settings,
+            PacketFilter packetFilter,
+            PairRegistry pairs,
+            PairSyncManager syncManager,
+            ToLongFunction<RunRight> leaseDeadline) {
+        this.settings = settings;
+        this.packetFilter = packetFilter;
+        this.pairs = pairs;
+        this.syncManager = syncManager;
+        this.leaseDeadline = leaseDeadline;
+    }
+
+    List<Timing> goSolo(RunRight winner, RunRight loser) throws IOException {
+        var member = pairs.find(winner).orElse(null);
+        if (member == null || !member.state().peer().equals(loser)) {
+            // That pair is over.
+            return List.of();
+        }
+        var replica = member.replica();
+        replica.watchdogs().extend(leaseDeadline.applyAsLong(winner));
+        if (member.state().isSecondary()) {
+            requireGuestState(member);
+        }
+        member.leave();
+        GuestPriority.boost(replica);
+        try {
+            return goSolo(member, loser);
+        } finally {
+            GuestPriority.reset(replica);
+        }
+    }
+
+    private List<Timing> goSolo(PairMember member, RunRight loser) throws IOException {
+        var replica = member.replica();
+        var winner = replica.runRight();
+        var timer = new LapTimer();
+        List<Timing> timings;
+        if (member.state().isSecondary() && member.state().address().purpose() == PairPurpose.MIGRATION) {
+            timings = migrationTarget(member).finish(() -> unblockNetworkOutput(replica));
+            replica.setAwaitingMigration(false);
+            replica.watchdogs().enablePausing();
+        } else if (member.state().isSecondary()) {
+            timings = member.takeover().finish(() -> unblockNetworkOutput(replica));
+        } else {
+            new PrimaryDetacher(replica, member.qmp(), member.state())
+                    .detach(timer, () -> unblockNetworkOutput(replica));
+            timings = timer.timings();
+        }
+        pairs.dissolve(member);
+        new ReplicaAccess(settings, replica).revokePeer();
+        syncManager.discardSync(loser);
+        log.info("{} is now running standalone: {}", winner, timings);
+        return timings;
+    }
+
+    private MigrationTarget migrationTarget(PairMember member) {
+        return new MigrationTarget(settings, member.replica(), member.qmp());
+    }
+
+    private static void requireGuestState(PairMember member) {
+        if (member.state().address().isMirror()) {
+            throw new HypervisorException(
+                    member.replica().runRight() + " is only a disk mirror and has no guest to resume.",
+                    false);
+        }
+        if (member.state().stage() == PairState.Stage.PREPARED
+                && member.state().address().purpose() == PairPurpose.LOCKSTEP
+                && !member.qmp().migrationStatus().equals("colo")) {
+            throw new HypervisorException(
+                    member.replica().runRight()
+                            + " cannot take over: it was never in lockstep with "
+                            + member.state().peer()
+                            + ", so it has neither the VM's memory nor its disks. No action was taken; start the VM on a server with up-to-date disks.",
+                    false);
+        }
+    }
+
+    private void unblockNetworkOutput(Replica replica) {
+        packetFilter.unmute(replica.taps());
+        packetFilter.openAndWait(replica.taps(), leaseDeadline.applyAsLong(replica.runRight()));
+    }
+}

@@ -1,0 +1,90 @@
+package dev.belay.qemu;
+
+import dev.belay.model.NicSpec;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.qemu.network.Taps;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
+
+/**
+ * What keeps VMs from running here, for who asks every few seconds. To look into an image takes a
+ * program, so that is done again only when one of the files or bridges has come, gone or been
+ * replaced, and now and then. A guest that writes to its disk elsewhere changes none of that.
+ */
+final class SpecCheckCache {
+    /** What was well and is not may lie deeper than the files that the spec names. */
+    private static final Duration SUCCESS_TTL = Duration.ofMinutes(5);
+
+    /** Somebody may be mending it. */
+    private static final Duration FAILURE_TTL = Duration.ofSeconds(30);
+
+    private record Entry(VmSpec spec, List<String> fingerprint, List<String> problems, long checkedAtNanos) {
+        boolean isValidFor(VmSpec currentSpec, List<String> currentFingerprint, long now) {
+            return spec.equals(currentSpec)
+                    && fingerprint.equals(currentFingerprint)
+                    && now - checkedAtNanos < (problems.isEmpty() ? SUCCESS_TTL : FAILURE_TTL).toNanos();
+        }
+    }
+
+    private final Function<VmSpec, List<String>> check;
+    private final LongSupplier nanoClock;
+    private final Map<VmName, Entry> entries = new ConcurrentHashMap<>();
+
+    /**
+     * @param check takes its time
+     * @param nanoClock in nanoseconds
+     */
+    SpecCheckCache(Function<VmSpec, List<String>> check, LongSupplier nanoClock) {
+        this.check = check;
+        this.nanoClock = nanoClock;
+    }
+
+    /** Blocks. */
+    List<String> problems(VmSpec spec) {
+        var fingerprint = fingerprint(spec);
+        long now = nanoClock.getAsLong();
+        var cached = entries.get(spec.name());
+        if (cached != null && cached.isValidFor(spec, fingerprint, now)) {
+            return cached.problems();
+        }
+        var problems = check.apply(spec);
+        // Those of VMs that are gone go, too.
+        entries.values().removeIf(entry -> now - entry.checkedAtNanos() > 2 * SUCCESS_TTL.toNanos());
+        entries.put(spec.name(), new Entry(spec, fingerprint, problems, now));
+        return problems;
+    }
+
+    private static List<String> fingerprint(VmSpec spec) {
+        var files =
+                Stream.concat(
+                        spec.boot().stream()
+                                .flatMap(boot -> Stream.of(boot.kernel(), boot.initrd())),
+                        spec.files());
+        return Stream.concat(
+                        files.map(SpecCheckCache::fileIdentity),
+                        spec.nics().stream()
+                                .map(NicSpec::bridge)
+                                .map(bridge -> bridge + Taps.isBridge(bridge)))
+                .toList();
+    }
+
+    private static String fileIdentity(String path) {
+        try {
+            var file = Path.of(path);
+            return Files.readAttributes(file, BasicFileAttributes.class).fileKey()
+                    + (Files.isReadable(file) ? " readable" : "");
+        } catch (IOException _) {
+            return "gone";
+        }
+    }
+}

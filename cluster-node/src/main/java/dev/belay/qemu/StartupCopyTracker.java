@@ -1,0 +1,80 @@
+package dev.belay.qemu;
+
+import dev.belay.backup.LocalBackupStore;
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.cluster.TransferProgress;
+import dev.belay.model.ByteCount;
+import dev.belay.model.Epoch;
+import dev.belay.model.VmSpec;
+import dev.belay.os.Await;
+import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.qemu.disk.BulkQueue.Urgency;
+import dev.belay.qemu.disk.CopyMonitor;
+import dev.belay.qemu.disk.DiskFiles;
+import java.io.IOException;
+import java.util.Optional;
+
+/** Queues, reports and cancels the disk copies and overlay merges of one start. Thread-safe. */
+final class StartupCopyTracker implements CopyMonitor {
+    private final BulkQueue queue;
+    private final VmSpec spec;
+    private final Runnable cancellationCheck;
+    private volatile Optional<TransferProgress> progress = Optional.empty();
+    private volatile boolean mayBeQueued;
+
+    StartupCopyTracker(BulkQueue queue, VmSpec spec, Runnable cancellationCheck) {
+        this.queue = queue;
+        this.spec = spec;
+        this.cancellationCheck = cancellationCheck;
+    }
+
+    /** Prepares the disks. A VM that has run before may be failing over, so it is never queued. */
+    void prepare(DiskFiles disks, Epoch epoch, DiskHistory history) throws IOException {
+        mayBeQueued = !history.hasRun();
+        try {
+            disks.prepare(spec, epoch, history, this);
+        } finally {
+            progress = Optional.empty();
+        }
+    }
+
+    Optional<TransferProgress> progress() {
+        return progress;
+    }
+
+    @Override
+    public void checkCanceled() {
+        cancellationCheck.run();
+        if (progress.isEmpty()) {
+            progress = Optional.of(TransferProgress.of(0, 0));
+        }
+    }
+
+    @Override
+    public void onProgress(ByteCount byteCount) {
+        progress = Optional.of(TransferProgress.of(byteCount.done(), byteCount.total()));
+    }
+
+    @Override
+    public void runWhenAdmitted(long bytes, Await.Step copy) throws IOException {
+        if (mayBeQueued) {
+            admissionControl(queue, spec.priority(), "disk copies").run(bytes, this::onWaiting, copy);
+        } else {
+            copy.run();
+        }
+    }
+
+    /** Queues large work that a VM needs in order to start. */
+    static LocalBackupStore.AdmissionControl admissionControl(BulkQueue queue, int priority, String jobDescription) {
+        return (bytes, whileWaiting, work) -> {
+            try (var _ = queue.enterIfLarge(bytes, Urgency.START, priority, jobDescription, whileWaiting)) {
+                work.run();
+            }
+        };
+    }
+
+    private void onWaiting(String blockingJobs) {
+        cancellationCheck.run();
+        progress = Optional.of(TransferProgress.queued(blockingJobs));
+    }
+}

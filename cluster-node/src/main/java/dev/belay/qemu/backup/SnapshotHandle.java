@@ -1,0 +1,125 @@
+package dev.belay.qemu.backup;
+
+import dev.belay.os.Await;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps a snapshot as long as somebody needs it, and takes it away for certain: otherwise guests
+ * would go on copying old bytes until the disk is full. It also ends when little room is left, for
+ * guests need that more.
+ *
+ * <p>A disk that stands still holds up the thread that asks it. So this has threads of its own, and
+ * none of the virtual ones, which all VMs share.
+ */
+final class SnapshotHandle {
+    private static final Logger log = LoggerFactory.getLogger(SnapshotHandle.class);
+    private static final long MIN_FREE_BYTES = 1024L * 1024 * 1024;
+    private static final long POLL_MILLIS = 1000;
+    private static final Duration RETRY_INTERVAL = Duration.ofSeconds(5);
+
+    private final QemuSettings settings;
+    private final Replica replica;
+    private final DiskSnapshot snapshot;
+    private final Consumer<String> onLowSpace;
+    private final Runnable onRemoved;
+    private final CountDownLatch released = new CountDownLatch(1);
+
+    /**
+     * @param onLowSpace hears why the snapshot ends early
+     * @param onRemoved is run once nothing of it is left
+     */
+    SnapshotHandle(
+            QemuSettings settings,
+            Replica replica,
+            DiskSnapshot snapshot,
+            Consumer<String> onLowSpace,
+            Runnable onRemoved) {
+        this.settings = settings;
+        this.replica = replica;
+        this.snapshot = snapshot;
+        this.onLowSpace = onLowSpace;
+        this.onRemoved = onRemoved;
+        Thread.ofPlatform().daemon().name("snapshot-" + replica.runRight().vm()).start(this::holdUntilReleased);
+    }
+
+    /** Nobody needs it any more. Returns at once. */
+    void release() {
+        released.countDown();
+    }
+
+    static void requireFreeSpace(QemuSettings settings) throws IOException {
+        long freeBytes = Files.getFileStore(settings.disksDir()).getUsableSpace();
+        if (freeBytes < MIN_FREE_BYTES) {
+            throw new HypervisorException(
+                    "Not enough free space in %s for guest writes during the backup: only %d MiB left. Free up space."
+                            .formatted(settings.disksDir(), freeBytes / 1024 / 1024),
+                    true);
+        }
+    }
+
+    /** Returns when the latch opens, or when guests are about to run out of space. */
+    static void watchFreeSpace(
+            QemuSettings settings, CountDownLatch stopSignal, Consumer<String> onLowSpace) {
+        try {
+            while (!stopSignal.await(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
+                requireFreeSpace(settings);
+            }
+        } catch (IOException | HypervisorException e) {
+            onLowSpace.accept(String.valueOf(e.getMessage()));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private void holdUntilReleased() {
+        watchFreeSpace(settings, released, onLowSpace);
+        removeWithRetries(snapshot, replica, () -> false);
+        onRemoved.run();
+    }
+
+    /** Takes away what an earlier process of the node left, unless somebody begins anew. */
+    static void removeStale(Replica replica, BooleanSupplier isNewBackupRunning) {
+        var diskIndexes = replica.manifest().spec().mirroredDiskIndexes();
+        if (!diskIndexes.isEmpty()) {
+            var staleSnapshot = new DiskSnapshot(replica::storageQmp, diskIndexes);
+            Thread.ofPlatform()
+                    .daemon()
+                    .name("snapshot-" + replica.runRight().vm())
+                    .start(() -> removeWithRetries(staleSnapshot, replica, isNewBackupRunning));
+        }
+    }
+
+    /** Tries until it succeeds. With the replica all of it ends. */
+    private static void removeWithRetries(DiskSnapshot snapshot, Replica replica, BooleanSupplier isNewBackupRunning) {
+        boolean warned = false;
+        while (replica.isRunning() && !isNewBackupRunning.getAsBoolean()) {
+            try {
+                snapshot.remove();
+                return;
+            } catch (RuntimeException e) {
+                if (!warned) {
+                    log.warn(
+                            "Could not remove the snapshot of {}; retrying every {} s: {}",
+                            replica.runRight(),
+                            RETRY_INTERVAL.toSeconds(),
+                            e.getMessage());
+                }
+                warned = true;
+            }
+            if (!Await.sleepMillis(RETRY_INTERVAL.toMillis())) {
+                return;
+            }
+        }
+    }
+}

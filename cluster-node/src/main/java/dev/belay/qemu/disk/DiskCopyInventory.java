@@ -1,0 +1,169 @@
+package dev.belay.qemu.disk;
+
+import dev.belay.model.DiskKind;
+import dev.belay.model.DiskSpec;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.os.DurableFile;
+import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.replica.DiskFile;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** All legs on this server, also those that no VM has any more, and their removal. Blocks. */
+public final class DiskCopyInventory {
+    private static final Logger log = LoggerFactory.getLogger(DiskCopyInventory.class);
+
+    private final DiskCopyPaths paths;
+    private final QemuImg qemuImg;
+
+    public DiskCopyInventory(QemuSettings settings) {
+        paths = new DiskCopyPaths(settings);
+        qemuImg = new QemuImg(settings);
+    }
+
+    public List<DiskFile> listAll() throws IOException {
+        var files = new ArrayList<DiskFile>();
+        for (var directory : paths.directories()) {
+            paths.vmOf(directory).ifPresent(vm -> files.addAll(listDirectory(directory, vm)));
+        }
+        return files;
+    }
+
+    /**
+     * Tells whoever makes a VM what one of that name left in an earlier cluster. The journal knows
+     * nothing of it, so the operator has to choose between the servers' copies.
+     */
+    public List<String> previousClusterWarnings(VmSpec spec) throws IOException {
+        var vm = spec.name();
+        var warnings = new ArrayList<String>();
+        var blankDiskNames =
+                spec.disks().stream()
+                        .filter(disk -> disk.kind() == DiskKind.MIRRORED && disk.path().isEmpty())
+                        .map(DiskSpec::name)
+                        .toList();
+        for (var directory : Files.exists(paths.directory(vm)) ? List.<Path>of() : paths.setAsideDirectories(vm)) {
+            if (paths.isFromPreviousCluster(vm, directory)) {
+                for (var disk : DiskCopyPaths.diskNames(directory)) {
+                    if (blankDiskNames.contains(disk)) {
+                        warnings.add(reuseHint(vm, directory, disk));
+                    }
+                }
+            }
+        }
+        return warnings;
+    }
+
+    private static String reuseHint(VmName vm, Path directory, String disk) throws IOException {
+        var copyFile = DiskCopyPaths.copyFile(directory, disk);
+        return "The VM starts with new disks. VM '%s' from a previous cluster left its disk '%s' at %s, last modified %s%s. To reuse that disk, find the newest version across all servers and specify a copy of it as the disk's image"
+                .formatted(
+                        vm,
+                        disk,
+                        copyFile,
+                        lastModified(copyFile),
+                        isComplete(DiskCopyMarkers.readMarker(directory), disk) ? "" : " (incomplete)");
+    }
+
+    private static Instant lastModified(Path copyFile) throws IOException {
+        return Files.getLastModifiedTime(copyFile).toInstant().truncatedTo(ChronoUnit.SECONDS);
+    }
+
+    private static boolean isComplete(Optional<Marker> marker, String disk) {
+        return marker.filter(existingMarker -> existingMarker.kind() != Marker.Kind.UNUSED)
+                .filter(existingMarker -> existingMarker.disks().contains(disk))
+                .isEmpty();
+    }
+
+    /** A file that cannot be read hides no others. */
+    private List<DiskFile> listDirectory(Path directory, VmName vm) {
+        var files = new ArrayList<DiskFile>();
+        try {
+            var firstEpoch = DiskCopyMarkers.firstEpoch(directory);
+            var marker = DiskCopyMarkers.readMarker(directory);
+            for (var disk : DiskCopyPaths.diskNames(directory).stream().sorted().toList()) {
+                var copyFile = DiskCopyPaths.copyFile(directory, disk);
+                files.add(
+                        new DiskFile(
+                                vm,
+                                disk,
+                                copyFile.toString(),
+                                !directory.equals(paths.directory(vm)),
+                                firstEpoch,
+                                mebibytes(Files.size(copyFile)),
+                                mebibytes(qemuImg.allocatedBytes(disk, copyFile)),
+                                lastModified(copyFile),
+                                isComplete(marker, disk)));
+            }
+        } catch (IOException | HypervisorException e) {
+            log.warn("Cannot scan {}", directory, e);
+        }
+        return files;
+    }
+
+    private static int mebibytes(long bytes) {
+        return (int) Math.min(Integer.MAX_VALUE, (bytes + QemuImg.MIB - 1) / QemuImg.MIB);
+    }
+
+    /**
+     * Removes it, and with the last one of its folder all that was noted there. Gone already: done.
+     *
+     * @throws HypervisorException when something else lies there by now
+     */
+    public void remove(DiskFile file) throws IOException {
+        var directory =
+                file.movedAside()
+                        ? paths.setAsideDirectories(file.vm()).stream()
+                                .filter(candidate -> file.path().startsWith(candidate + "/"))
+                                .findFirst()
+                                .orElse(paths.directory(file.vm()))
+                        : paths.directory(file.vm());
+        var copyFile = DiskCopyPaths.copyFile(directory, file.disk());
+        if (!copyFile.toString().equals(file.path()) || !Files.exists(copyFile)) {
+            return;
+        }
+        if (!DiskCopyMarkers.firstEpoch(directory).equals(file.firstEpoch())) {
+            throw new HypervisorException(
+                    copyFile + " now belongs to another VM. Nothing was removed.", false);
+        }
+        for (var overlay : DiskCopyPaths.overlays(directory, file.disk())) {
+            Files.deleteIfExists(overlay);
+        }
+        deleteWithoutWaiting(copyFile);
+        log.warn("{} was removed at an operator's request", copyFile);
+        if (DiskCopyPaths.diskNames(directory).isEmpty()) {
+            DiskCopyPaths.removeMetadata(directory);
+        }
+        DurableFile.force(paths.root());
+    }
+
+    /** Freeing millions of extents takes minutes, and happens when the file is last closed. */
+    private static void deleteWithoutWaiting(Path file) throws IOException {
+        var channel = FileChannel.open(file);
+        try {
+            Files.delete(file);
+        } finally {
+            Thread.ofPlatform()
+                    .daemon()
+                    .name("free " + file.getFileName())
+                    .start(() -> {
+                        try {
+                            channel.close();
+                        } catch (IOException e) {
+                            log.warn("Could not free the space of {}", file, e);
+                        }
+                    });
+        }
+    }
+}

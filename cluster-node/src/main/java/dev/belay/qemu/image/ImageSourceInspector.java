@@ -1,0 +1,238 @@
+package dev.belay.qemu.image;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.os.Tool;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Looks at files that are to become images of the cluster: people have many kinds of them. One that
+ * is built on other files is refused, as whoever made it could name any file of this server.
+ * Blocks.
+ */
+public final class ImageSourceInspector {
+    private static final Set<String> NATIVE_FORMATS = Set.of("raw", "qcow2");
+
+    private final QemuSettings settings;
+    private final ImageTruncationCheck truncationCheck;
+
+    public ImageSourceInspector(QemuSettings settings) {
+        this.settings = settings;
+        this.truncationCheck = new ImageTruncationCheck(settings);
+    }
+
+    /**
+     * What such a file is.
+     *
+     * @param format as qemu-img calls it
+     * @param iso whether it is for CD drives: then it stays as it is
+     * @param virtualSize of the disk, in bytes
+     * @param fileLengths of its files, by the offset on the disk at which each starts
+     */
+    public record Source(
+            Path file, String format, boolean iso, long virtualSize, NavigableMap<Long, Long> fileLengths) {
+        public long totalFileBytes() {
+            return fileLengths.values().stream().mapToLong(Long::longValue).sum();
+        }
+    }
+
+    /** Fails with what is wrong with the file, and what to do. */
+    public Source inspect(Path file) throws IOException {
+        var content = ImageContent.of(file);
+        var descriptor = readVmdkDescriptor(file);
+        rejectIfDefective(file, descriptor.flatMap(VmdkDescriptor::defect));
+        var info =
+                switch (content) {
+                    case ImageContent.Qcow2 _ -> queryInfo(file, "-f", "qcow2");
+                    case ImageContent.DifferencingVhd _ ->
+                            throw unusableFileError(file, ImageContent.DifferencingVhd.PROBLEM);
+                    case ImageContent.Unrecognized _ ->
+                            queryInfo(file, "-f", descriptor.isPresent() ? "vmdk" : "raw");
+                    // Its mark tells qemu-img what it is; no guest wrote that.
+                    case ImageContent.Unsupported _ -> queryInfo(file);
+                };
+        var format = info.path("format").asText();
+        if (content instanceof ImageContent.Unsupported(var description, var remedy) && format.equals("raw")) {
+            throw unusableFileError(
+                    file, "is %s. On this server, run: %s. Then add the new file.", description, remedy);
+        }
+        var fileLengths =
+                validateAndMeasureFiles(
+                        file, info, descriptor.flatMap(VmdkDescriptor::parent).isPresent());
+        var problem = truncationCheck.findProblem(file, format);
+        if (problem.isPresent()) {
+            throw unusableFileError(file, "%s", problem.get());
+        }
+        long virtualSize = info.path("virtual-size").asLong();
+        if (virtualSize == 0) {
+            throw unusableFileError(file, "is empty.");
+        }
+        rejectIfDefective(file, descriptor.flatMap(vmdk -> vmdk.sizeDefect(virtualSize)));
+        return new Source(file, format, format.equals("raw") && isIso(file), virtualSize, fileLengths);
+    }
+
+    private static Optional<VmdkDescriptor> readVmdkDescriptor(Path file) throws IOException {
+        try (var in = Files.newInputStream(file)) {
+            return Optional.of(new VmdkDescriptor(in.readNBytes(VmdkDescriptor.MAX_BYTES)))
+                    .filter(VmdkDescriptor::isVmdk);
+        }
+    }
+
+    private static void rejectIfDefective(Path file, Optional<VmdkDescriptor.Defect> defect) {
+        if (defect.isPresent()) {
+            throw unusableFileError(file, "%s %s", defect.get().cause(), defect.get().remedy());
+        }
+    }
+
+    private static boolean isIso(Path file) throws IOException {
+        try (var channel = FileChannel.open(file)) {
+            return RawContent.isIso(channel);
+        }
+    }
+
+    /** A disk's length, too, which file systems do not know. */
+    private static long length(Path file) throws IOException {
+        try (var channel = FileChannel.open(file)) {
+            return channel.size();
+        }
+    }
+
+    /**
+     * Returns the lengths of its files. A VMDK may have other files in its folder. A guest with a
+     * raw disk there can write such a list of files, too, so none is taken that may be another
+     * guest's disk.
+     */
+    private static NavigableMap<Long, Long> validateAndMeasureFiles(
+            Path file, JsonNode info, boolean hasParent) throws IOException {
+        if (hasParent
+                || info.has("backing-filename")
+                || info.at("/format-specific/data").has("data-file")) {
+            throw unusableFileError(
+                    file,
+                    "depends on another file. Flatten it on a machine that has both files: qemu-img convert -O qcow2 %s <new file>. Then add the new file.",
+                    Tool.shellQuote(file.toString()));
+        }
+        var extents = info.at("/format-specific/data/extents");
+        var fileLengths = new TreeMap<>(Map.of(0L, length(file)));
+        long start = 0;
+        for (var extent : extents) {
+            var name = extent.path("filename").asText();
+            var path = Path.of(name);
+            if (!path.isAbsolute() || !parentDirectory(path).equals(parentDirectory(file))) {
+                throw unusableFileError(file, "depends on %s. Put both files in the same directory.", name);
+            }
+            if (!path.equals(file) && !name.toLowerCase(Locale.ROOT).endsWith(".vmdk")) {
+                throw unusableFileError(
+                        file,
+                        "depends on %s, which does not end in .vmdk and might be another VM's disk. Export the image again as a single file.",
+                        name);
+            }
+            fileLengths.put(start, length(path));
+            start += extent.path("virtual-size").asLong();
+        }
+        return fileLengths;
+    }
+
+    private static Path parentDirectory(Path file) throws IOException {
+        return file.toRealPath().resolveSibling("");
+    }
+
+    /** Returns the most space that the image will take. Reads all of the source's tables. */
+    public long neededBytes(Source source, Tool.Listener listener) throws IOException {
+        if (source.iso()) {
+            return source.virtualSize();
+        }
+        var measure =
+                QemuImgCommand.of(settings, "measure", "--output=json", "-O", "qcow2")
+                        .with("-f", source.format());
+        return run(source.file(), measure, Tool.STALL_TIMEOUT, listener).path("required").asLong();
+    }
+
+    private JsonNode queryInfo(Path file, String... formatArgs) throws IOException {
+        var command = QemuImgCommand.of(settings, "info", "--output=json").with(formatArgs);
+        return run(file, command, settings.timeout(), _ -> {});
+    }
+
+    private JsonNode run(
+            Path file, QemuImgCommand command, Duration stallTimeout, Tool.Listener listener)
+            throws IOException {
+        var json = new CompletableFuture<JsonNode>();
+        var tool = command.with(file.toString()).toJsonReadingTool(json::complete);
+        var result = tool.withStallTimeout(stallTimeout).run(listener);
+        if (QemuImgCommand.isLockFailure(result)) {
+            throw unusableFileError(
+                    file,
+                    "is in use: another program has it open for writing. Stop that program or add a copy of the file.");
+        }
+        if (result.isSuccess()) {
+            return json.join();
+        }
+        if (result.output().contains("Operation not supported")
+                && file.toString().matches("(?i).*\\.a?vhdx")) {
+            throw unusableFileError(
+                    file,
+                    "is a VHDX that QEMU cannot read, most likely a differencing one or one with 4 KiB sectors. %s",
+                    ImageContent.DifferencingVhd.REMEDY);
+        }
+        throw unusableFileError(
+                file, "is damaged or truncated: %s. Download or copy it again.", result.errorMessage());
+    }
+
+    /**
+     * Fails if an image ends before its data does. QEMU would read zeros there. Takes longer than
+     * {@link #inspect}.
+     */
+    public void requireComplete(Source source, Tool.Listener listener) throws IOException {
+        if (NATIVE_FORMATS.contains(source.format())) {
+            var problem = truncationCheck.findProblemWithoutTimeout(source.file(), source.format());
+            if (problem.isPresent()) {
+                throw unusableFileError(source.file(), "%s", problem.get());
+            }
+            return;
+        }
+        var result =
+                BlockMap.read(
+                        settings,
+                        List.of("-f", source.format(), source.file().toString()),
+                        range -> {
+                            long missingBytes =
+                                    range.fileEnd()
+                                            - source.fileLengths()
+                                                    .headMap(range.start(), true)
+                                                    .lastEntry()
+                                                    .getValue();
+                            if (missingBytes > BlockMap.truncationTolerance(source.format())) {
+                                throw unusableFileError(
+                                        source.file(),
+                                        "is truncated: at least %d bytes are missing. Download or copy it again.",
+                                        missingBytes);
+                            }
+                        },
+                        listener);
+        if (!result.isSuccess()) {
+            throw unusableFileError(
+                    source.file(),
+                    "is damaged or truncated: %s. Download or copy it again.",
+                    result.errorMessage());
+        }
+    }
+
+    private static HypervisorException unusableFileError(Path file, String reasonFormat, Object... args) {
+        return new HypervisorException(
+                "The file %s %s".formatted(Tool.shellQuote(file.toString()), reasonFormat.formatted(args)),
+                false);
+    }
+}

@@ -1,0 +1,257 @@
+package dev.belay.qemu.libvirt;
+
+import dev.belay.model.AdoptedDomain;
+import dev.belay.model.NicModel;
+import dev.belay.model.DiskBus;
+import dev.belay.model.DiskKind;
+import dev.belay.model.DiskSpec;
+import dev.belay.model.Firmware;
+import dev.belay.model.GuestOs;
+import dev.belay.model.Hardware;
+import dev.belay.model.KernelBoot;
+import dev.belay.model.NicSpec;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.replica.HypervisorException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+
+/** A domain's XML, as {@code virsh dumpxml} prints it. Touches no file. */
+public final class DomainDefinition {
+    /** Several times the usual size. A message between nodes has to hold two. */
+    static final int MAX_BYTES = 32 * 1024;
+
+    private final String xml;
+    private final XmlElement domain;
+
+    public DomainDefinition(String xml) {
+        if (xml.getBytes(StandardCharsets.UTF_8).length > MAX_BYTES) {
+            throw new HypervisorException(
+                    "The VM's definition exceeds %d KiB. Shorten its description or metadata."
+                            .formatted(MAX_BYTES / 1024),
+                    false);
+        }
+        this.xml = xml;
+        this.domain = XmlElement.parse(xml);
+        // Both become file names.
+        if (!uuid().matches("[0-9a-f-]{36}") || !name().matches("[^/\\p{Cc}]+")) {
+            throw new HypervisorException("The VM's definition has no valid name and UUID.", false);
+        }
+    }
+
+    public static DomainDefinition of(VmSpec spec) {
+        return new DomainDefinition(spec.adopted().orElseThrow().definition());
+    }
+
+    public String name() {
+        return domain.text("name");
+    }
+
+    public String uuid() {
+        return domain.text("uuid");
+    }
+
+    /**
+     * Describes the VM with the files that libvirt uses for it, as shared disks.
+     *
+     * @param networkLookup returns a libvirt network's XML by its name
+     * @throws HypervisorException with everything that prevents an adoption
+     */
+    public VmSpec toSpec(VmName vm, UnaryOperator<String> networkLookup) {
+        var obstacles = AdoptionRules.findObstacles(domain, networkLookup);
+        if (!obstacles.isEmpty()) {
+            throw new HypervisorException(String.join(" ", obstacles), false);
+        }
+        boolean usesHostCpu =
+                Set.of("host-model", "host-passthrough", "maximum")
+                        .contains(domain.get("cpu", "mode"));
+        return VmSpec.of(vm, (int) Math.ceilDiv(parseNumber(domain.text("memory")), 1024))
+                .withCpus((int) parseNumber(domain.text("vcpu")))
+                .withBoot(
+                        nonBlank(domain.text("os/kernel"))
+                                .map(kernel ->
+                                        new KernelBoot(
+                                                kernel,
+                                                domain.text("os/initrd"),
+                                                domain.text("os/cmdline"))))
+                .withDisks(disks())
+                .withNics(
+                        domain.findAll("devices/interface").stream()
+                                .map(nic -> toNicSpec(nic, networkLookup))
+                                .toList())
+                .withGuestOs(
+                        xml.contains("microsoft.com/win/")
+                                ? GuestOs.WINDOWS
+                                : GuestOs.LINUX)
+                // Only this value stands for UEFI with a variable store.
+                .withFirmware(hasUefiVariables(domain) ? Firmware.UEFI_SECURE : Firmware.BIOS)
+                .withHardware(
+                        Hardware.LEGACY
+                                .withUuid(Optional.of(uuid()))
+                                .withCpu(Optional.of("host").filter(_ -> usesHostCpu))
+                                .withGenerationId(nonBlank(domain.text("genid")))
+                                .withTpm(Optional.of(true).filter(_ -> domain.has("devices/tpm"))))
+                .withAdopted(
+                        Optional.of(
+                                new AdoptedDomain(
+                                        isXen(domain) ? AdoptedDomain.Driver.XEN : AdoptedDomain.Driver.QEMU,
+                                        name(),
+                                        uuid(),
+                                        xml,
+                                        0)));
+    }
+
+    /**
+     * Lists libvirt's files in the order of the VM's disks: the guest's, then UEFI's, then the
+     * TPM's.
+     */
+    public List<DiskSpec> disks() {
+        var disks = new ArrayList<DiskSpec>();
+        for (var disk : diskElements(domain)) {
+            disks.add(
+                    new DiskSpec(
+                            disk.get("target", "dev"),
+                            DiskKind.SHARED,
+                            Optional.of(sourcePath(disk)),
+                            nonBlank(disk.get("driver", "type")).orElse("raw"),
+                            0,
+                            disk.has("readonly"),
+                            Set.of("virtio", "xen").contains(disk.get("target", "bus"))
+                                    ? DiskBus.VIRTIO
+                                    : DiskBus.SATA));
+        }
+        if (hasUefiVariables(domain)) {
+            disks.add(
+                    DiskSpec.UEFI_VARIABLES
+                            .withPath(nvramPath())
+                            .withFormat(nonBlank(domain.get("os/nvram", "format")).orElse("raw")));
+        }
+        if (domain.has("devices/tpm")) {
+            disks.add(
+                    DiskSpec.TPM_STATE.withPath(
+                            "/var/lib/libvirt/swtpm/%s/tpm2/tpm2-00.permall".formatted(uuid())));
+        }
+        return disks;
+    }
+
+    /** Returns the TPM's profile, unless its state has the format of libtpms 0.9. */
+    public Optional<String> tpmProfile() {
+        return nonBlank(domain.get("devices/tpm/backend/profile", "name"))
+                .filter(name -> !name.equals("null"));
+    }
+
+    public boolean usesHugePages() {
+        return domain.has("memoryBacking/hugepages");
+    }
+
+    private String nvramPath() {
+        return nonBlank(domain.get("os/nvram/source", "file"))
+                .or(() -> nonBlank(domain.text("os/nvram")))
+                .orElse("/var/lib/libvirt/qemu/nvram/%s_VARS.fd".formatted(name()));
+    }
+
+    /** Returns the programs, firmware and ISOs that each server needs. */
+    List<String> requiredFiles() {
+        return Stream.concat(
+                        Stream.of(domain.text("devices/emulator"), domain.text("os/loader")),
+                        removableMediaPaths(domain))
+                .filter(path -> path.startsWith("/"))
+                .toList();
+    }
+
+    /**
+     * Returns the XML with other files of the same formats, given by the paths that they replace.
+     */
+    public String withFiles(Map<String, Path> files) {
+        var copy = XmlElement.parse(xml);
+        for (var disk : diskElements(copy)) {
+            Optional.ofNullable(files.get(sourcePath(disk)))
+                    .ifPresent(file -> setSource(disk, "file", file));
+        }
+        Optional.ofNullable(files.get(nvramPath()))
+                .ifPresent(file ->
+                        copy.getOrAddChild("os").getOrAddChild("nvram").unset("type").setText(file.toString()));
+        return copy.xml();
+    }
+
+    private static NicSpec toNicSpec(XmlElement nic, UnaryOperator<String> networkLookup) {
+        var model =
+                Stream.of(NicModel.values())
+                        .filter(candidate -> candidate.name().equalsIgnoreCase(nic.get("model", "type")))
+                        .findFirst()
+                        .orElse(NicModel.VIRTIO);
+        var spec =
+                new NicSpec(
+                        bridge(nic, networkLookup).orElseThrow(),
+                        nic.get("mac", "address"),
+                        Optional.empty(),
+                        model);
+        return nic.has("vlan") ? spec.withVlan((int) parseNumber(nic.get("vlan/tag", "id"))) : spec;
+    }
+
+    /** Returns the NIC's bridge; empty if it is not on a plain Linux bridge. */
+    static Optional<String> bridge(XmlElement nic, UnaryOperator<String> networkLookup) {
+        return switch (nic.get("type")) {
+            case "bridge" -> nonBlank(nic.get("source", "bridge"));
+            case "network" ->
+                    Optional.of(XmlElement.parse(networkLookup.apply(nic.get("source", "network"))))
+                            .filter(network ->
+                                    network.get("forward", "mode").equals("bridge")
+                                            && Stream.of("virtualport", "vlan", "portgroup", "port")
+                                                    .noneMatch(network::has))
+                            .flatMap(network -> nonBlank(network.get("bridge", "name")));
+            default -> Optional.empty();
+        };
+    }
+
+    static boolean isXen(XmlElement domain) {
+        return domain.get("type").equals("xen");
+    }
+
+    static boolean hasUefiVariables(XmlElement domain) {
+        return (domain.get("os", "firmware").equals("efi")
+                        || domain.get("os/loader", "type").equals("pflash"))
+                && !domain.get("os/loader", "stateless").equals("yes");
+    }
+
+    static List<XmlElement> diskElements(XmlElement domain) {
+        return domain.findAll("devices/disk").stream()
+                .filter(disk -> disk.get("device").equals("disk"))
+                .toList();
+    }
+
+    static Stream<String> removableMediaPaths(XmlElement domain) {
+        return domain.findAll("devices/disk").stream()
+                .filter(disk -> !disk.get("device").equals("disk"))
+                .map(DomainDefinition::sourcePath);
+    }
+
+    static String sourcePath(XmlElement disk) {
+        return disk.get("source", "file") + disk.get("source", "dev");
+    }
+
+    static void setSource(XmlElement disk, String type, Path path) {
+        disk.set("type", type)
+                .remove("source", "backingStore")
+                .add("source")
+                .set(type.equals("file") ? "file" : "dev", path.toString());
+    }
+
+    private static Optional<String> nonBlank(String text) {
+        return Optional.of(text).filter(value -> !value.isBlank());
+    }
+
+    private static long parseNumber(String text) {
+        if (!text.matches("\\d{1,12}")) {
+            throw new HypervisorException("The VM's definition has an invalid number.", false);
+        }
+        return Long.parseLong(text);
+    }
+}

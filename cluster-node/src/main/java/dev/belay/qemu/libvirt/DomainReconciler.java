@@ -1,0 +1,159 @@
+package dev.belay.qemu.libvirt;
+
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.os.TimeMark;
+import dev.belay.os.Await;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Keeps this server's libvirt in step with the cluster's adopted VMs. For one thread. Blocks. */
+public final class DomainReconciler {
+    private static final Logger log = LoggerFactory.getLogger(DomainReconciler.class);
+    private static final Duration RETRY_INTERVAL = Duration.ofSeconds(15);
+    private static final int MAX_BACKOFF_DOUBLINGS = 5;
+    private static final Duration RETEST_INTERVAL = Duration.ofHours(1);
+
+    /** What the last trial depended on, and when the next one is due. */
+    private record Attempt(List<Object> inputs, TimeMark nextDueNanos, int failures) {}
+
+    private final Supplier<Map<String, VmSpec>> adoptedVms;
+    private final Predicate<VmName> isRunningLocally;
+    private final TrialStart.TpmLauncher tpmLauncher;
+    private final Map<String, Attempt> lastAttempts = new HashMap<>();
+    private TimeMark nextPollNanos = TimeMark.now();
+    private Optional<String> libvirtError = Optional.empty();
+
+    /**
+     * @param adoptedVms the adopted VMs, by UUID
+     * @param isRunningLocally whether this node has had libvirt start the VM, other than for a trial
+     */
+    public DomainReconciler(
+            Supplier<Map<String, VmSpec>> adoptedVms, Predicate<VmName> isRunningLocally, TrialStart.TpmLauncher tpmLauncher) {
+        this.adoptedVms = adoptedVms;
+        this.isRunningLocally = isRunningLocally;
+        this.tpmLauncher = tpmLauncher;
+    }
+
+    public void run() {
+        var specs = adoptedVms.get();
+        var uuids = new LinkedHashSet<>(specs.keySet());
+        DomainClaim.readAll().forEach(claim -> uuids.add(claim.uuid()));
+        lastAttempts.keySet().retainAll(uuids);
+        if (uuids.isEmpty() || !Virsh.isInstalled()) {
+            return;
+        }
+        pollLibvirt();
+        for (var uuid : uuids) {
+            var lastAttempt = lastAttempts.get(uuid);
+            if (lastAttempt == null
+                    || lastAttempt.nextDueNanos().hasPassed()
+                    || !lastAttempt.inputs().equals(inputs(specs.get(uuid)))) {
+                LockedDomain.tryLock(uuid, Duration.ZERO).ifPresent(domain -> reconcile(uuid, domain));
+            }
+        }
+    }
+
+    private void pollLibvirt() {
+        if (nextPollNanos.hasPassed()) {
+            libvirtError = captureError(() -> Virsh.local().checkVersion(false));
+            nextPollNanos = TimeMark.after(RETRY_INTERVAL);
+        }
+    }
+
+    private List<Object> inputs(@Nullable VmSpec spec) {
+        if (spec == null) {
+            return List.of();
+        }
+        var adopted = spec.adopted().orElseThrow();
+        var virsh = Virsh.local();
+        return List.of(
+                adopted,
+                libvirtError,
+                new LibvirtHook(virsh).isInstalled(),
+                virsh.storedXml(adopted.domain()).isEmpty(),
+                DomainClaim.read(adopted.uuid()));
+    }
+
+    private void reconcile(String uuid, LockedDomain domain) {
+        try (domain) {
+            // Read again under the lock: the VM may have been adopted or released meanwhile.
+            var spec = adoptedVms.get().get(uuid);
+            var problem =
+                    spec == null
+                            ? libvirtError.or(() -> captureError(domain::abandon))
+                            : captureError(() -> prepare(domain, spec));
+            int failures = lastAttempts.containsKey(uuid) ? lastAttempts.get(uuid).failures() : 0;
+            var delay =
+                    spec == null
+                            ? RETRY_INTERVAL
+                            : problem.map(reason -> retryDelay(reason, failures)).orElse(RETEST_INTERVAL);
+            lastAttempts.put(
+                    uuid,
+                    new Attempt(
+                            inputs(spec),
+                            TimeMark.after(delay),
+                            problem.isEmpty() ? 0 : failures + 1));
+            if (spec != null) {
+                TrialStart.recordResult(spec.adopted().orElseThrow(), problem.orElse(""));
+            } else {
+                problem.ifPresent(reason ->
+                        log.warn(
+                                "Cannot remove domain {} from libvirt; will retry: {}", uuid, reason));
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private void prepare(LockedDomain domain, VmSpec spec) throws IOException {
+        // Also on a server that cannot run the VM: it may have an old definition.
+        domain.claim(spec, true);
+        var problem = libvirtError.or(() -> DomainCheck.problems(spec).stream().findFirst());
+        if (problem.isPresent()) {
+            throw new HypervisorException(problem.get(), true);
+        }
+        if (spec.hardware().hasTpm()) {
+            Virsh.local().checkVersion(true);
+        }
+        domain.define(spec);
+        boolean hasPassed = TrialStart.lastResult(spec.adopted().orElseThrow()).equals(Optional.of(""));
+        if (!isRunningLocally.test(spec.name()) && !(hasPassed && hasThirdPartyHooks())) {
+            TrialStart.run(domain, spec, tpmLauncher);
+        }
+    }
+
+    private static Duration retryDelay(String problem, int failures) {
+        return problem.startsWith(TrialStart.FAILURE_PREFIX) && hasThirdPartyHooks()
+                ? RETRY_INTERVAL.multipliedBy(1L << Math.min(failures, MAX_BACKOFF_DOUBLINGS))
+                : RETRY_INTERVAL;
+    }
+
+    /** Each trial runs them, which may disturb the VM on another server. */
+    private static boolean hasThirdPartyHooks() {
+        return !new LibvirtHook(Virsh.local()).thirdPartyHooks().isEmpty();
+    }
+
+    private static Optional<String> captureError(Await.Step step) {
+        try {
+            step.run();
+            return Optional.empty();
+        } catch (HypervisorException e) {
+            return Optional.ofNullable(e.getMessage());
+        } catch (IOException e) {
+            return Optional.of("Cannot set up libvirt: " + e);
+        }
+    }
+}

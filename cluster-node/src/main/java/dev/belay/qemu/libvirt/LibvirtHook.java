@@ -1,0 +1,91 @@
+package dev.belay.qemu.libvirt;
+
+import dev.belay.os.DurableFile;
+import dev.belay.os.Tool;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * Installs the libvirt hook that refuses starts without a ticket, and the AppArmor rule for Belay's
+ * sockets.
+ */
+public record LibvirtHook(Virsh virsh) {
+    static final String REFUSAL_MESSAGE = "Belay protects this VM";
+    private static final String APPARMOR_RULE = "/run/belay-libvirt/*/{qemu.qmp,tpm.sock,tpm.nbd} rw,\n";
+    private static final Path APPARMOR_DIR = Path.of("/etc/apparmor.d");
+
+    public Path file() {
+        return Path.of("/etc/libvirt/hooks", virsh.driverDirectory() + ".d", "belay");
+    }
+
+    public boolean isInstalled() {
+        return Files.isExecutable(file()) && Virsh.readOrEmpty(file()).equals(script());
+    }
+
+    /** Returns the site's own hooks, which libvirt also runs for a trial start. */
+    public List<Path> thirdPartyHooks() {
+        var directory = file().resolveSibling("");
+        return Stream.concat(
+                        Stream.of(directory.resolveSibling(virsh.driverDirectory())),
+                        Stream.ofNullable(directory.toFile().list())
+                                .flatMap(Stream::of)
+                                .sorted()
+                                .map(directory::resolve))
+                .filter(hook ->
+                        Files.isRegularFile(hook)
+                                && Files.isExecutable(hook)
+                                && !hook.equals(file()))
+                .toList();
+    }
+
+    void install() throws IOException {
+        allowSockets(APPARMOR_DIR);
+        if (!isInstalled()) {
+            DurableFile.write(
+                    file(),
+                    script().getBytes(StandardCharsets.UTF_8),
+                    PosixFilePermissions.asFileAttribute(
+                            PosixFilePermissions.fromString("rwxr-xr-x")));
+            reloadLibvirt();
+        }
+    }
+
+    static void allowSockets(Path apparmor) throws IOException {
+        var profile = Virsh.readOrEmpty(apparmor.resolve("abstractions/libvirt-qemu"));
+        var file =
+                apparmor.resolve(
+                        profile.contains("libvirt-qemu.d")
+                                ? "abstractions/libvirt-qemu.d/belay"
+                                : "local/abstractions/libvirt-qemu");
+        var rules = Virsh.readOrEmpty(file);
+        if (!profile.isEmpty() && !rules.contains(APPARMOR_RULE)) {
+            DurableFile.write(file, rules + "\n# Sockets of VMs that Belay protects\n" + APPARMOR_RULE);
+        }
+    }
+
+    /** libvirt looks for new hooks only when it starts or reloads. */
+    static void reloadLibvirt() {
+        for (var daemon : List.of("libvirtd", "virtqemud", "virtxend")) {
+            var pid = Virsh.readOrEmpty(Path.of("/run", daemon + ".pid")).strip();
+            if (pid.matches("\\d+")
+                    && Virsh.readOrEmpty(Path.of("/proc", pid, "comm")).strip().equals(daemon)) {
+                Tool.run(Duration.ofSeconds(10), List.of("sh", "-c", "kill -HUP " + pid));
+            }
+        }
+    }
+
+    private static String script() {
+        try (var in = LibvirtHook.class.getResourceAsStream("hook.sh")) {
+            return new String(in.readAllBytes(), StandardCharsets.UTF_8);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}

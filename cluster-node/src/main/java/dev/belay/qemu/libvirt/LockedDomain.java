@@ -1,0 +1,203 @@
+package dev.belay.qemu.libvirt;
+
+import dev.belay.model.AdoptedDomain;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.os.DurableFile;
+import dev.belay.os.Sha256;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Exclusive access to one libvirt domain on this server, until it is closed. Blocks. */
+public final class LockedDomain implements AutoCloseable {
+    private static final Logger log = LoggerFactory.getLogger(LockedDomain.class);
+
+    /** Shared by the whole process, as libvirt is. */
+    private static final Map<String, ReentrantLock> LOCKS = new ConcurrentHashMap<>();
+
+    private final Virsh virsh = Virsh.local();
+    private final String uuid;
+    private final ReentrantLock lock;
+
+    private LockedDomain(String uuid) {
+        this.uuid = uuid;
+        lock = LOCKS.computeIfAbsent(uuid, _ -> new ReentrantLock(true));
+    }
+
+    public static LockedDomain lock(String uuid) {
+        return tryLock(uuid, Duration.ofMinutes(1))
+                .orElseThrow(() ->
+                        new HypervisorException(
+                                "The VM is being adopted, tested or released on this server. Try again later.",
+                                true));
+    }
+
+    static Optional<LockedDomain> tryLock(String uuid, Duration timeout) {
+        var domain = new LockedDomain(uuid);
+        try {
+            return domain.lock.tryLock(timeout.toMillis(), TimeUnit.MILLISECONDS)
+                    ? Optional.of(domain)
+                    : Optional.empty();
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            return Optional.empty();
+        }
+    }
+
+    /**
+     * From here on, libvirt refuses to start the domain without a ticket.
+     *
+     * @param isAdopted whether the cluster already has the VM
+     */
+    public void claim(VmSpec spec, boolean isAdopted) throws IOException {
+        new LibvirtHook(virsh).install();
+        if (DomainClaim.read(uuid).isEmpty()) {
+            new DomainClaim(
+                            uuid,
+                            spec.name().value(),
+                            spec.adopted().orElseThrow().domain(),
+                            isAdopted ? "none" : "",
+                            "")
+                    .write();
+        }
+    }
+
+    /** Whether this server has recorded a complete adoption. */
+    public boolean isAdopted() {
+        return DomainClaim.read(uuid).filter(claim -> !claim.appliedHash().isEmpty()).isPresent();
+    }
+
+    /** Claims the domain, and defines it unless that is done. Somebody's later edit stays. */
+    public void define(VmSpec spec) throws IOException {
+        claim(spec, true);
+        var adopted = spec.adopted().orElseThrow();
+        var hash = Sha256.hex(adopted.definition());
+        var storedXml = virsh.storedXml(adopted.domain());
+        if (storedXml.isEmpty()
+                || DomainClaim.read(uuid)
+                        .filter(claim ->
+                                claim.appliedHash().equals(hash)
+                                        && claim.vm().equals(spec.name().value()))
+                        .isEmpty()) {
+            if (storedXml.isEmpty()
+                    && DomainClaim.read(uuid).filter(claim -> !claim.storedHash().isEmpty()).isPresent()) {
+                log.warn("{} was undefined in libvirt; defining it again", spec.name());
+            }
+            redefine(spec);
+        }
+    }
+
+    public void redefine(VmSpec spec) throws IOException {
+        var adopted = spec.adopted().orElseThrow();
+        saveDefinition("replaced", virsh.storedXml(adopted.domain()));
+        virsh.define(adopted.definition());
+        new DomainClaim(
+                        uuid,
+                        spec.name().value(),
+                        adopted.domain(),
+                        Sha256.hex(adopted.definition()),
+                        Sha256.hex(virsh.storedXml(adopted.domain())))
+                .write();
+    }
+
+    /**
+     * Starts the domain with its CPUs paused. No instance of the VM may be running on this server.
+     */
+    public void createPaused(VmSpec spec, StartDefinition definition, StartDirectory directory)
+            throws IOException {
+        var name = spec.adopted().orElseThrow().domain();
+        // libvirt may not have noticed yet that the last instance was killed.
+        virsh.destroyIfStartedByBelay(name, uuid);
+        virsh.createPaused(name, definition.xml(), directory);
+    }
+
+    /** Keeps a definition where an administrator can find it, and returns that file. */
+    public Path saveDefinition(String label, String xml) throws IOException {
+        var file = savedFile(label);
+        if (!xml.isEmpty()) {
+            DurableFile.writeSecret(file, xml.getBytes(StandardCharsets.UTF_8));
+        }
+        return file;
+    }
+
+    private Path savedFile(String label) {
+        return DomainClaim.DIRECTORY.resolve(uuid + "." + label + ".xml");
+    }
+
+    /** Returns the definition that was removed when the VM last left Belay. */
+    public Optional<DomainDefinition> removedDefinition() {
+        return Optional.of(Virsh.readOrEmpty(savedFile("removed")))
+                .filter(xml -> !xml.isEmpty())
+                .map(DomainDefinition::new);
+    }
+
+    /** Returns the names that the VM has had in Belay. */
+    public List<VmName> formerNames() {
+        return Virsh.readOrEmpty(namesFile()).lines().map(VmName::new).toList();
+    }
+
+    private Path namesFile() {
+        return DomainClaim.DIRECTORY.resolve(uuid + ".names");
+    }
+
+    /** Returns the domain to libvirt with this definition. */
+    public void releaseToLibvirt(String xml) throws IOException {
+        virsh.define(xml);
+        // Saved memory would corrupt disks that have changed since.
+        virsh.execute("managedsave-remove", uuid);
+        DomainClaim.read(uuid).orElseThrow().delete();
+        Files.deleteIfExists(savedFile("released"));
+        Files.deleteIfExists(savedFile("removed"));
+        Files.deleteIfExists(namesFile());
+        TrialStart.deleteResult(uuid);
+    }
+
+    /**
+     * Drops the claim. After a complete adoption the definition goes too, because its disks are
+     * stale or in use elsewhere.
+     */
+    public void abandon() throws IOException {
+        var claim = DomainClaim.read(uuid);
+        if (claim.isEmpty()) {
+            return;
+        }
+        var storedXml = virsh.storedXml(claim.get().domain());
+        boolean isReleasedManually =
+                Files.exists(savedFile("released")) && !Sha256.hex(storedXml).equals(claim.get().storedHash());
+        if (claim.get().appliedHash().isEmpty()) {
+            // The node may have exited during the trial start.
+            virsh.destroyIfStartedByBelay(claim.get().domain(), uuid);
+        } else if (storedXml.contains(uuid) && !isReleasedManually) {
+            saveDefinition("removed", storedXml);
+            if (!formerNames().contains(new VmName(claim.get().vm()))) {
+                DurableFile.write(namesFile(), claim.get().vm() + "\n" + Virsh.readOrEmpty(namesFile()));
+            }
+            virsh.execute(
+                    ("undefine --managed-save "
+                                    + (virsh.driver() == AdoptedDomain.Driver.QEMU
+                                            ? "--keep-nvram --keep-tpm --snapshots-metadata "
+                                            : "")
+                                    + uuid)
+                            .split(" "));
+        }
+        claim.get().delete();
+        TrialStart.deleteResult(uuid);
+    }
+
+    @Override
+    public void close() {
+        lock.unlock();
+    }
+}

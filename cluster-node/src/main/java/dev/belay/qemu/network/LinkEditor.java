@@ -1,0 +1,244 @@
+package dev.belay.qemu.network;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+
+/**
+ * Makes, moves and removes network devices, in the kernel's own words: guests wait for it, and on a
+ * busy server to start {@code ip} takes longer than all of this. Each change is made when its
+ * method returns. In the network namespace of the thread that opened it; not thread-safe.
+ */
+public final class LinkEditor implements AutoCloseable {
+    private static final int MAX_MESSAGE_BYTES = 1024;
+    private static final short RTM_NEWLINK = 16;
+    private static final short RTM_DELLINK = 17;
+    private static final short RTM_SETLINK = 19;
+    private static final int CREATE_EXCLUSIVE = 0x600;
+    private static final int IFF_UP = 1;
+
+    private static final int IFLA_ADDRESS = 1;
+    private static final int IFLA_IFNAME = 3;
+    private static final int IFLA_MTU = 4;
+    private static final int IFLA_MASTER = 10;
+    private static final int IFLA_LINKINFO = 18;
+    private static final int IFLA_IFALIAS = 20;
+    private static final int IFLA_AF_SPEC = 26;
+    private static final int AF_INET6 = 10;
+    private static final int IFLA_INET6_ADDR_GEN_MODE = 8;
+    private static final byte IN6_ADDR_GEN_MODE_NONE = 1;
+    private static final int IFLA_INFO_KIND = 1;
+    private static final int IFLA_INFO_DATA = 2;
+    private static final int IFLA_INFO_SLAVE_KIND = 4;
+    private static final int IFLA_INFO_SLAVE_DATA = 5;
+    private static final int IFLA_BRPORT_MULTICAST_ROUTER = 25;
+    private static final byte MDB_RTR_TYPE_PERM = 2;
+    private static final int IFLA_BR_MCAST_SNOOPING = 23;
+    private static final int IFLA_VXLAN_ID = 1;
+    private static final int IFLA_VXLAN_GROUP = 2;
+    private static final int IFLA_VXLAN_LOCAL = 4;
+    private static final int IFLA_VXLAN_LEARNING = 7;
+    private static final int IFLA_VXLAN_PORT = 15;
+    private static final int IFLA_VXLAN_GROUP6 = 16;
+    private static final int IFLA_VXLAN_LOCAL6 = 17;
+    private static final int NLA_F_NESTED = 0x8000;
+
+    private final Netlink netlink;
+    private int sequenceNumber;
+    private int changeCount;
+
+    private LinkEditor(Netlink netlink) {
+        this.netlink = netlink;
+    }
+
+    /**
+     * @param timeout how long the kernel may take for each change
+     */
+    public static LinkEditor open(Duration timeout) throws IOException {
+        return new LinkEditor(Netlink.open(Netlink.Subsystem.ROUTE, timeout));
+    }
+
+    /** How many changes were made. */
+    public int changeCount() {
+        return changeCount;
+    }
+
+    /**
+     * Down, and without addresses. It hands on all multicast: nobody tells it who listens.
+     *
+     * @param mac six bytes
+     */
+    public void createBridge(String name, byte[] mac, int mtu) throws IOException {
+        var message = linkMessage(RTM_NEWLINK, CREATE_EXCLUSIVE, 0, name, false);
+        put(message, IFLA_ADDRESS, mac);
+        put(message, IFLA_MTU, mtu);
+        int info = beginNested(message, IFLA_LINKINFO);
+        put(message, IFLA_INFO_KIND, "bridge");
+        int data = beginNested(message, IFLA_INFO_DATA);
+        put(message, IFLA_BR_MCAST_SNOOPING, (byte) 0);
+        endAttribute(message, data);
+        endAttribute(message, info);
+        apply(message, "create bridge " + name);
+        disableLinkLocalAddress(name);
+    }
+
+    /**
+     * Down. No device below is named, so that the kernel itself tells senders to use smaller
+     * packets where they do not fit, or cuts them.
+     *
+     * @param id 24 bits; the same at both ends
+     * @param port UDP
+     */
+    public void createTunnel(
+            String name,
+            byte[] mac,
+            int mtu,
+            int id,
+            InetAddress local,
+            InetAddress remote,
+            int port)
+            throws IOException {
+        boolean ipv4 = local.getAddress().length == 4;
+        var message = linkMessage(RTM_NEWLINK, CREATE_EXCLUSIVE, 0, name, false);
+        put(message, IFLA_ADDRESS, mac);
+        put(message, IFLA_MTU, mtu);
+        int info = beginNested(message, IFLA_LINKINFO);
+        put(message, IFLA_INFO_KIND, "vxlan");
+        int data = beginNested(message, IFLA_INFO_DATA);
+        put(message, IFLA_VXLAN_ID, id);
+        put(message, ipv4 ? IFLA_VXLAN_LOCAL : IFLA_VXLAN_LOCAL6, local.getAddress());
+        put(message, ipv4 ? IFLA_VXLAN_GROUP : IFLA_VXLAN_GROUP6, remote.getAddress());
+        put(message, IFLA_VXLAN_LEARNING, (byte) 0);
+        put(message, IFLA_VXLAN_PORT, new byte[] {(byte) (port >> 8), (byte) port});
+        endAttribute(message, data);
+        endAttribute(message, info);
+        apply(message, "create tunnel " + name);
+        disableLinkLocalAddress(name);
+    }
+
+    private void disableLinkLocalAddress(String name) throws IOException {
+        var message = linkMessage(RTM_SETLINK, 0, 0, name, false);
+        int families = beginNested(message, IFLA_AF_SPEC);
+        int family = beginNested(message, AF_INET6);
+        put(message, IFLA_INET6_ADDR_GEN_MODE, IN6_ADDR_GEN_MODE_NONE);
+        endAttribute(message, family);
+        endAttribute(message, families);
+        // A kernel without IPv6 refuses it, and gives none anyway.
+        sendRequest(message);
+    }
+
+    /**
+     * Puts it into the bridge, out of the one in which it is, and switches it on.
+     *
+     * @param bridgeIndex its index
+     */
+    public void attach(String name, int bridgeIndex) throws IOException {
+        var message = linkMessage(RTM_SETLINK, 0, 0, name, true);
+        put(message, IFLA_MASTER, bridgeIndex);
+        apply(message, "attach " + name + " to a bridge");
+    }
+
+    /** All multicast goes there: who listens beyond has told another bridge. */
+    public void forwardAllMulticast(String name) throws IOException {
+        var message = linkMessage(RTM_NEWLINK, 0, 0, name, false);
+        int info = beginNested(message, IFLA_LINKINFO);
+        put(message, IFLA_INFO_SLAVE_KIND, "bridge");
+        int data = beginNested(message, IFLA_INFO_SLAVE_DATA);
+        put(message, IFLA_BRPORT_MULTICAST_ROUTER, MDB_RTR_TYPE_PERM);
+        endAttribute(message, data);
+        endAttribute(message, info);
+        apply(message, "make " + name + " a multicast router port");
+    }
+
+    public void bringUp(String name) throws IOException {
+        apply(linkMessage(RTM_SETLINK, 0, 0, name, true), "bring up " + name);
+    }
+
+    /** What later processes, and people, read there. */
+    public void setAlias(String name, String alias) throws IOException {
+        var message = linkMessage(RTM_SETLINK, 0, 0, name, false);
+        put(message, IFLA_IFALIAS, alias);
+        apply(message, "set the alias of " + name);
+    }
+
+    public void delete(Link link) throws IOException {
+        apply(linkMessage(RTM_DELLINK, 0, link.index(), link.name(), false), "remove " + link.name());
+    }
+
+    private ByteBuffer linkMessage(short type, int flags, int index, String name, boolean up) {
+        var message =
+                ByteBuffer.allocate(MAX_MESSAGE_BYTES)
+                        .order(ByteOrder.nativeOrder())
+                        .putInt(0)
+                        .putShort(type)
+                        .putShort((short) (Netlink.NLM_F_REQUEST | Netlink.NLM_F_ACK | flags))
+                        .putInt(++sequenceNumber)
+                        .putInt(0)
+                        // Any family, any type of device.
+                        .putInt(0)
+                        .putInt(index)
+                        .putInt(up ? IFF_UP : 0)
+                        .putInt(up ? IFF_UP : 0);
+        if (index == 0) {
+            put(message, IFLA_IFNAME, name);
+        }
+        return message;
+    }
+
+    private void apply(ByteBuffer message, String action) throws IOException {
+        int error = sendRequest(message);
+        if (error != 0) {
+            throw new IOException("the kernel refused to %s, error %d".formatted(action, error));
+        }
+        changeCount++;
+    }
+
+    private int sendRequest(ByteBuffer message) throws IOException {
+        netlink.send(message.putInt(0, message.position()).flip());
+        return netlink.awaitAck(sequenceNumber, sequenceNumber);
+    }
+
+    private static int beginNested(ByteBuffer message, int type) {
+        var start = message.position();
+        message.putShort((short) 0).putShort((short) (type | NLA_F_NESTED));
+        return start;
+    }
+
+    private static void endAttribute(ByteBuffer message, int start) {
+        var length = message.position() - start;
+        message.putShort(start, (short) length);
+        message.position(start + Netlink.align(length));
+    }
+
+    private static void put(ByteBuffer message, int type, byte[] value) {
+        var start = message.position();
+        message.putShort((short) 0).putShort((short) type).put(value);
+        endAttribute(message, start);
+    }
+
+    private static void put(ByteBuffer message, int type, byte value) {
+        put(message, type, new byte[] {value});
+    }
+
+    private static void put(ByteBuffer message, int type, int value) {
+        put(
+                message,
+                type,
+                ByteBuffer.allocate(Integer.BYTES)
+                        .order(ByteOrder.nativeOrder())
+                        .putInt(value)
+                        .array());
+    }
+
+    private static void put(ByteBuffer message, int type, String value) {
+        put(message, type, (value + "\0").getBytes(StandardCharsets.UTF_8));
+    }
+
+    @Override
+    public void close() {
+        netlink.close();
+    }
+}

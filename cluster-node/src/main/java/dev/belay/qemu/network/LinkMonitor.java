@@ -1,0 +1,70 @@
+package dev.belay.qemu.network;
+
+import dev.belay.os.TimeMark;
+import dev.belay.os.Await;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.ThreadFactory;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Tells what network devices there are, and again as soon as one changes. */
+public final class LinkMonitor implements AutoCloseable {
+    private static final Logger log = LoggerFactory.getLogger(LinkMonitor.class);
+    private static final int RTNLGRP_LINK = 1;
+
+    /** When it was quiet for so long, all is asked anew: news may be lost under load. */
+    private static final Duration IDLE_TIMEOUT = Duration.ofSeconds(5);
+
+    private static final long RETRY_DELAY_MILLIS = 100;
+
+    private final Consumer<List<Link>> listener;
+    private volatile boolean closed;
+
+    /**
+     * @param threadFactory makes the one that listens, and calls {@code listener}; the devices are those of
+     *     its network namespace
+     */
+    public LinkMonitor(ThreadFactory threadFactory, Consumer<List<Link>> listener) {
+        this.listener = listener;
+        threadFactory.newThread(this::listen).start();
+    }
+
+    private void listen() {
+        while (!closed) {
+            var startNanos = TimeMark.now();
+            try (var netlink = Netlink.open(Netlink.Subsystem.ROUTE, IDLE_TIMEOUT)) {
+                netlink.joinGroup(RTNLGRP_LINK);
+                netlink.send(LinkTable.dumpRequest());
+                processNotifications(netlink);
+            } catch (IOException e) {
+                log.debug("Reloading the list of network interfaces: {}", e.getMessage());
+            }
+            if (!startNanos.isOlderThan(IDLE_TIMEOUT)) {
+                Await.sleepMillis(RETRY_DELAY_MILLIS);
+            }
+        }
+    }
+
+    /** Until it was quiet for long, or something went wrong. */
+    private void processNotifications(Netlink netlink) throws IOException {
+        var table = new LinkTable();
+        var dumpComplete = false;
+        for (var reportedLinks = List.<Link>of(); !closed; ) {
+            dumpComplete |= table.applyMessages(netlink.receive());
+            var currentLinks = table.links();
+            if (dumpComplete && !currentLinks.equals(reportedLinks)) {
+                reportedLinks = currentLinks;
+                listener.accept(currentLinks);
+            }
+        }
+    }
+
+    /** Its thread ends within seconds. */
+    @Override
+    public void close() {
+        closed = true;
+    }
+}

@@ -1,0 +1,194 @@
+package dev.belay.qemu.network;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The set of a gate whose taps may send: elements that time out by themselves, changed in the
+ * kernel's own words (netlink). Each change is one transaction; the set itself is made elsewhere,
+ * and so are the taps' chains, which go the same way.
+ *
+ * <p>A change is BATCH_BEGIN, messages, BATCH_END. The kernel answers each message that fails, and
+ * after all of them the one that asked for an answer, which here is the last.
+ */
+final class OpenTapSet {
+    private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(5);
+
+    private static final int HEADER_BYTES = 20;
+    private static final int MAX_ELEMENT_BYTES = 48;
+    private static final int KEY_BYTES = 16;
+
+    private static final short BATCH_BEGIN = 0x10;
+    private static final short BATCH_END = 0x11;
+    private static final int NFTABLES = 10;
+    private static final short DELETE_CHAIN = NFTABLES << 8 | 5;
+    private static final short NEW_ELEMENT = NFTABLES << 8 | 12;
+    private static final short DELETE_ELEMENT = NFTABLES << 8 | 14;
+    private static final byte FAMILY_NETDEV = 5;
+
+    private static final int NLM_F_CREATE = 0x400;
+
+    private static final int NLA_F_NESTED = 0x8000;
+    private static final int CHAIN_TABLE = 1;
+    private static final int CHAIN_NAME = 3;
+    private static final int LIST_TABLE = 1;
+    private static final int LIST_SET = 2;
+    private static final int LIST_ELEMENTS = 3;
+    private static final int LIST_ELEMENT = 1;
+    private static final int ELEMENT_KEY = 1;
+    private static final int ELEMENT_TIMEOUT = 4;
+    private static final int DATA_VALUE = 1;
+
+    private final String table;
+    private final String setName;
+    private @Nullable Netlink netlink;
+    private int sequenceNumber;
+
+    OpenTapSet(String table, String setName) {
+        this.table = table;
+        this.setName = setName;
+    }
+
+    /**
+     * Lets each tap's element, there or not, end so many milliseconds from now: a plain addition
+     * does not renew on kernels before 6.12, and a plain deletion fails when the element has timed
+     * out. Empty when the kernel has done it, else what it says.
+     */
+    Optional<String> renew(Map<String, Long> timeoutsMillis) {
+        return update(timeoutsMillis, true);
+    }
+
+    /** Takes the taps out, also those that are not in. */
+    Optional<String> remove(Iterable<String> taps) {
+        var timeoutsMillis = new java.util.HashMap<String, Long>();
+        taps.forEach(tap -> timeoutsMillis.put(tap, 1000L));
+        return update(timeoutsMillis, false);
+    }
+
+    private synchronized Optional<String> update(Map<String, Long> timeoutsMillis, boolean keepInSet) {
+        var batch =
+                ByteBuffer.allocate(
+                                5 * HEADER_BYTES
+                                        + 3 * (64 + table.length() + setName.length())
+                                        + 3 * MAX_ELEMENT_BYTES * timeoutsMillis.size())
+                        .order(ByteOrder.nativeOrder());
+        putBatchMarker(batch, BATCH_BEGIN);
+        var firstSequence = sequenceNumber;
+        putElementsMessage(batch, NEW_ELEMENT, Netlink.NLM_F_REQUEST | NLM_F_CREATE, timeoutsMillis);
+        putElementsMessage(batch, DELETE_ELEMENT, Netlink.NLM_F_REQUEST | (keepInSet ? 0 : Netlink.NLM_F_ACK), timeoutsMillis);
+        if (keepInSet) {
+            putElementsMessage(batch, NEW_ELEMENT, Netlink.NLM_F_REQUEST | NLM_F_CREATE | Netlink.NLM_F_ACK, timeoutsMillis);
+        }
+        return commit(batch, firstSequence);
+    }
+
+    /** The tap's chain in the set's table, with its rules. */
+    synchronized Optional<String> deleteChain(String tap) {
+        var batch =
+                ByteBuffer.allocate(3 * HEADER_BYTES + 64 + table.length() + tap.length())
+                        .order(ByteOrder.nativeOrder());
+        putBatchMarker(batch, BATCH_BEGIN);
+        var firstSequence = sequenceNumber;
+        var messageStart =
+                putHeader(
+                        batch,
+                        DELETE_CHAIN,
+                        Netlink.NLM_F_REQUEST | Netlink.NLM_F_ACK,
+                        FAMILY_NETDEV,
+                        0);
+        putString(batch, CHAIN_TABLE, table);
+        putString(batch, CHAIN_NAME, tap);
+        batch.putInt(messageStart, batch.position() - messageStart);
+        return commit(batch, firstSequence);
+    }
+
+    /** The last message is the one that asks for an answer. */
+    private Optional<String> commit(ByteBuffer batch, int firstSequence) {
+        var lastSequence = sequenceNumber;
+        putBatchMarker(batch, BATCH_END);
+        try {
+            var socket =
+                    netlink == null ? Netlink.open(Netlink.Subsystem.NETFILTER, REPLY_TIMEOUT) : netlink;
+            netlink = socket;
+            socket.send(batch.flip());
+            var error = socket.awaitAck(firstSequence, lastSequence);
+            return error == 0
+                    ? Optional.empty()
+                    : Optional.of("the kernel rejected the change, error " + error);
+        } catch (IOException e) {
+            disconnect();
+            return Optional.of(String.valueOf(e.getMessage()));
+        }
+    }
+
+    private void disconnect() {
+        if (netlink != null) {
+            netlink.close();
+            netlink = null;
+        }
+    }
+
+    private void putElementsMessage(ByteBuffer batch, short type, int flags, Map<String, Long> timeoutsMillis) {
+        var messageStart = putHeader(batch, type, flags, FAMILY_NETDEV, 0);
+        putString(batch, LIST_TABLE, table);
+        putString(batch, LIST_SET, setName);
+        var listStart = beginAttribute(batch, LIST_ELEMENTS | NLA_F_NESTED);
+        timeoutsMillis.forEach((tap, timeout) -> {
+            var elementStart = beginAttribute(batch, LIST_ELEMENT | NLA_F_NESTED);
+            var keyStart = beginAttribute(batch, ELEMENT_KEY | NLA_F_NESTED);
+            var valueStart = beginAttribute(batch, DATA_VALUE);
+            batch.put(java.util.Arrays.copyOf(ascii(tap), KEY_BYTES));
+            endAttribute(batch, valueStart);
+            endAttribute(batch, keyStart);
+            if (type == NEW_ELEMENT) {
+                var timeoutStart = beginAttribute(batch, ELEMENT_TIMEOUT);
+                batch.order(ByteOrder.BIG_ENDIAN).putLong(timeout).order(ByteOrder.nativeOrder());
+                endAttribute(batch, timeoutStart);
+            }
+            endAttribute(batch, elementStart);
+        });
+        endAttribute(batch, listStart);
+        batch.putInt(messageStart, batch.position() - messageStart);
+    }
+
+    private void putBatchMarker(ByteBuffer batch, short type) {
+        putHeader(batch, type, Netlink.NLM_F_REQUEST, (byte) 0, NFTABLES);
+    }
+
+    /** Starts a message, which may have no more than that; answers where. */
+    private int putHeader(ByteBuffer batch, short type, int flags, byte family, int resource) {
+        var start = batch.position();
+        batch.putInt(HEADER_BYTES).putShort(type).putShort((short) flags).putInt(++sequenceNumber).putInt(0);
+        batch.put(family).put((byte) 0);
+        batch.order(ByteOrder.BIG_ENDIAN).putShort((short) resource).order(ByteOrder.nativeOrder());
+        return start;
+    }
+
+    private static int beginAttribute(ByteBuffer batch, int type) {
+        var start = batch.position();
+        batch.putShort((short) 0).putShort((short) type);
+        return start;
+    }
+
+    private static void endAttribute(ByteBuffer batch, int start) {
+        var length = batch.position() - start;
+        batch.putShort(start, (short) length);
+        batch.position(start + Netlink.align(length));
+    }
+
+    private static void putString(ByteBuffer batch, int type, String text) {
+        var start = beginAttribute(batch, type);
+        batch.put(ascii(text)).put((byte) 0);
+        endAttribute(batch, start);
+    }
+
+    private static byte[] ascii(String text) {
+        return text.getBytes(StandardCharsets.US_ASCII);
+    }
+}

@@ -1,0 +1,116 @@
+package dev.belay.qemu.network;
+
+import dev.belay.os.KernelSocket;
+import java.io.IOException;
+import java.net.Inet4Address;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.time.Duration;
+import java.util.HexFormat;
+
+/**
+ * An ARP request that is sent through one network device, even if that is a bridge port. It has no
+ * sender address, so it changes no ARP cache.
+ */
+public final class SocketArpProbe implements ArpProbe {
+    private static final int AF_PACKET = 17;
+    private static final short ETH_P_ALL = 3;
+    private static final int ETH_P_ARP = 0x806;
+    private static final int FRAME_BYTES = 60;
+    private static final int ARP_REQUEST = 1;
+    private static final short ARP_REPLY = 2;
+    private static final int ETHERTYPE_OFFSET = 12;
+    private static final int OPERATION_OFFSET = 20;
+    private static final int SENDER_IP_OFFSET = 28;
+
+    private static final int LOAD_INT = 0x20;
+    private static final int LOAD_SHORT = 0x28;
+    private static final int JUMP_IF_EQUAL = 0x15;
+    private static final int RETURN = 0x06;
+
+    /** Zero would mean no timeout. */
+    private static final Duration MIN_TIMEOUT = Duration.ofNanos(1000);
+
+    private final KernelSocket socket;
+
+    private SocketArpProbe(KernelSocket socket) {
+        this.socket = socket;
+    }
+
+    /** Sends the request in the calling thread's namespace, and does not wait for a reply. */
+    public static ArpProbe send(Link device, Inet4Address address) throws IOException {
+        var socket = KernelSocket.open(AF_PACKET, 0);
+        try {
+            socket.attachFilter(replyFilter(address));
+            socket.setReceiveTimeout(MIN_TIMEOUT);
+            socket.bind(socketAddress(device, ETH_P_ALL));
+            socket.send(requestFrame(device, address), 0, socketAddress(device, (short) ETH_P_ARP));
+            return new SocketArpProbe(socket);
+        } catch (IOException | RuntimeException e) {
+            socket.close();
+            throw e;
+        }
+    }
+
+    @Override
+    public boolean hasReply() throws IOException {
+        try {
+            return socket.receive(FRAME_BYTES).hasRemaining();
+        } catch (KernelSocket.ReceiveTimeoutException _) {
+            return false;
+        }
+    }
+
+    @Override
+    public void close() {
+        socket.close();
+    }
+
+    /** A BPF program, so that other traffic cannot fill the socket's buffer before the reply. */
+    private static long[] replyFilter(Inet4Address address) {
+        return new long[] {
+            instruction(LOAD_SHORT, 0, 0, ETHERTYPE_OFFSET),
+            instruction(JUMP_IF_EQUAL, 0, 5, ETH_P_ARP),
+            instruction(LOAD_SHORT, 0, 0, OPERATION_OFFSET),
+            instruction(JUMP_IF_EQUAL, 0, 3, ARP_REPLY),
+            instruction(LOAD_INT, 0, 0, SENDER_IP_OFFSET),
+            instruction(JUMP_IF_EQUAL, 0, 1, ByteBuffer.wrap(address.getAddress()).getInt()),
+            instruction(RETURN, 0, 0, FRAME_BYTES),
+            instruction(RETURN, 0, 0, 0)
+        };
+    }
+
+    private static ByteBuffer requestFrame(Link device, Inet4Address address) {
+        var mac = HexFormat.ofDelimiter(":").parseHex(device.address());
+        return ByteBuffer.allocate(FRAME_BYTES)
+                // To all.
+                .putShort((short) -1)
+                .putInt(-1)
+                .put(mac)
+                .putShort((short) ETH_P_ARP)
+                // Ethernet, IPv4, and the length of an address of each.
+                .putShort((short) 1)
+                .putShort((short) 0x800)
+                .putShort((short) 0x604)
+                .putShort((short) ARP_REQUEST)
+                .put(mac)
+                .putInt(0)
+                .put(new byte[6])
+                .put(address.getAddress())
+                .clear();
+    }
+
+    private static ByteBuffer socketAddress(Link device, short protocol) {
+        return ByteBuffer.allocate(20)
+                .order(ByteOrder.nativeOrder())
+                .putShort((short) AF_PACKET)
+                .putShort(Short.reverseBytes(protocol))
+                .putInt(device.index())
+                .clear();
+    }
+
+    /** As this machine has them in memory: little end first. */
+    private static long instruction(int code, int jumpIfTrue, int jumpIfFalse, int value) {
+        return (long) value << 32 | (long) jumpIfFalse << 24 | (long) jumpIfTrue << 16 | code;
+    }
+}

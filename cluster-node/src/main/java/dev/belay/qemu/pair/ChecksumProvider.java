@@ -1,0 +1,243 @@
+package dev.belay.qemu.pair;
+
+import dev.belay.model.PairPurpose;
+import dev.belay.os.Await;
+import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.disk.DiskChecksums;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.StorageDaemon;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tells a primary what the old copies of its disks on this server hold, so that it copies only what
+ * differs. Best effort: who is told nothing copies all.
+ */
+public final class ChecksumProvider {
+    private static final Logger log = LoggerFactory.getLogger(ChecksumProvider.class);
+
+    /** Between verifications. */
+    private static final long IDLE_POLL_MILLIS = 1000;
+
+    private static final long POLL_MILLIS = 50;
+
+    /** The first file of each offer that has a thread in this process. */
+    private static final Set<Path> ACTIVE_OFFERS = ConcurrentHashMap.newKeySet();
+
+    /** The large syncs that this server receives. Each holds its place until its offer ends. */
+    private static final BulkQueue INCOMING_SYNCS = new BulkQueue();
+
+    /** A disk's copy, and where its primary asks for it. */
+    private record OfferedDisk(Path diskFile, Path exchangePath, ChecksumExchangeFile exchangeFile, long size) {}
+
+    private ChecksumProvider() {}
+
+    /**
+     * Before a primary knows of this secondary. New, empty copies are not worth comparing.
+     *
+     * @param exporterQmp which shows it the disks
+     */
+    public static void offer(
+            QemuSettings settings, Replica replica, PairQmp exporterQmp, PairPurpose purpose) {
+        try {
+            var spec = replica.manifest().spec();
+            boolean hasData = false;
+            long bytes = 0;
+            for (var diskIndex : spec.mirroredDiskIndexes()) {
+                hasData |= !DiskChecksums.isEmpty(diskFile(settings, replica, diskIndex));
+                bytes += Files.size(diskFile(settings, replica, diskIndex));
+            }
+            if (BulkQueue.isLarge(bytes, BulkQueue.Urgency.RESYNC)) {
+                var ticket = SyncTicket.of(INCOMING_SYNCS, spec, purpose);
+                startOffer(settings, replica, exporterQmp, hasData, Optional.of(ticket));
+            } else if (hasData) {
+                startOffer(settings, replica, exporterQmp, true, Optional.empty());
+            }
+        } catch (IOException | RuntimeException e) {
+            log.warn(
+                    "{} cannot provide disk checksums and will get a full sync",
+                    replica.runRight(),
+                    e);
+        }
+    }
+
+    /** For a verification. An offer that is still being served stays as it is. */
+    public static void offerForVerification(QemuSettings settings, PairMember member) throws IOException {
+        var replica = member.replica();
+        // That ends the offer for the initial sync, also after a restart of the node.
+        if (member.state().address().isMirror()) {
+            member.onSyncCompleted();
+        }
+        var diskIndexes = replica.manifest().spec().mirroredDiskIndexes();
+        var firstExchangePath = replica.files().checksums(diskIndexes.getFirst());
+        if (!Await.until(
+                settings.timeout(), () -> Files.exists(firstExchangePath) || !ACTIVE_OFFERS.contains(firstExchangePath))) {
+            throw new IOException("an earlier comparison is still running");
+        }
+        if (ACTIVE_OFFERS.contains(firstExchangePath)) {
+            return;
+        }
+        endOffer(replica);
+        var exporterQmp = member.state().address().isMirror() ? replica.storageQmp() : member.qmp().client();
+        for (var diskIndex : diskIndexes) {
+            new StorageDaemon(settings, exporterQmp)
+                    .removeExport(PairCommand.checksumExportName(diskIndex), List.of(PairCommand.checksumExportName(diskIndex)));
+        }
+        startOffer(
+                settings,
+                replica,
+                new PairQmp(replica.runRight(), () -> exporterQmp),
+                true,
+                Optional.empty());
+    }
+
+    private static Path diskFile(QemuSettings settings, Replica replica, int diskIndex) {
+        var spec = replica.manifest().spec();
+        return new DiskFiles(settings)
+                .file(spec.name(), spec.disks().get(diskIndex), replica.runRight().epoch());
+    }
+
+    private static void startOffer(
+            QemuSettings settings,
+            Replica replica,
+            PairQmp exporterQmp,
+            boolean allowComparison,
+            Optional<SyncTicket> ticket)
+            throws IOException {
+        var offeredDisks = new ArrayList<OfferedDisk>();
+        try {
+            for (var diskIndex : replica.manifest().spec().mirroredDiskIndexes()) {
+                var diskFile = diskFile(settings, replica, diskIndex);
+                var exchangePath = replica.files().checksums(diskIndex);
+                // A primary does not compare with a disk of another size.
+                long size = allowComparison ? Files.size(diskFile) : 0;
+                offeredDisks.add(new OfferedDisk(diskFile, exchangePath, ChecksumExchangeFile.create(exchangePath, size), size));
+                exporterQmp.exportFile(PairCommand.checksumExportName(diskIndex), exchangePath);
+            }
+            if (ticket.isPresent()) {
+                offeredDisks.getFirst().exchangeFile.writeQueued(offeredDisks.getFirst().size);
+            }
+        } catch (IOException | RuntimeException e) {
+            close(offeredDisks);
+            endOffer(replica);
+            throw e;
+        }
+        ACTIVE_OFFERS.add(offeredDisks.getFirst().exchangePath);
+        Thread.ofPlatform()
+                .daemon()
+                .name("sums-" + replica.runRight().vm())
+                .start(() -> serve(replica, offeredDisks, ticket));
+    }
+
+    private static void awaitAdmission(SyncTicket ticket, OfferedDisk firstDisk) throws IOException {
+        try {
+            ticket.await(_ -> {
+                try {
+                    // An older primary asks without waiting.
+                    if (!Files.exists(firstDisk.exchangePath) || firstDisk.exchangeFile.readRequestId() != 0) {
+                        throw new CancellationException();
+                    }
+                    firstDisk.exchangeFile.writeQueued(firstDisk.size);
+                } catch (IOException e) {
+                    throw new UncheckedIOException(e);
+                }
+            });
+        } catch (CancellationException | UncheckedIOException e) {
+            log.debug("The sync of {} left the queue", firstDisk.diskFile, e);
+        }
+        firstDisk.exchangeFile.writeProgress(firstDisk.size, 0, 0);
+    }
+
+    private static void serve(Replica replica, List<OfferedDisk> offeredDisks, Optional<SyncTicket> ticket) {
+        var servedRequestIds = new long[offeredDisks.size()];
+        boolean hasServedRequest = false;
+        try {
+            if (ticket.isPresent()) {
+                awaitAdmission(ticket.get(), offeredDisks.getFirst());
+            }
+            while (Await.sleepMillis(hasServedRequest && servedRequestIds[0] == 0 ? IDLE_POLL_MILLIS : POLL_MILLIS)
+                    && Files.exists(offeredDisks.getFirst().exchangePath)) {
+                // In order, as the primary waits for them.
+                for (int diskIndex = 0; diskIndex < servedRequestIds.length; diskIndex++) {
+                    long requestId = offeredDisks.get(diskIndex).exchangeFile.readRequestId();
+                    if (requestId != servedRequestIds[diskIndex]
+                            && requestId == offeredDisks.getFirst().exchangeFile.readRequestId()
+                            && (diskIndex == 0 || requestId == servedRequestIds[diskIndex - 1])) {
+                        respond(offeredDisks.get(diskIndex), offeredDisks.getFirst(), requestId);
+                        servedRequestIds[diskIndex] = requestId;
+                        hasServedRequest = true;
+                    }
+                }
+            }
+        } catch (IOException e) {
+            log.warn("Stopped providing checksums for {}", replica.runRight(), e);
+        } finally {
+            ticket.ifPresent(SyncTicket::close);
+            close(offeredDisks);
+            endOffer(replica);
+            ACTIVE_OFFERS.remove(offeredDisks.getFirst().exchangePath);
+        }
+    }
+
+    /** Gives up when the offer ends, or the first disk gets another question. */
+    private static void respond(OfferedDisk disk, OfferedDisk firstDisk, long requestId) throws IOException {
+        long size = Files.size(disk.diskFile);
+        DiskChecksums.ProgressListener progressListener =
+                (done, total) -> {
+                    if (requestId == 0
+                            || !Files.exists(disk.exchangePath)
+                            || firstDisk.exchangeFile.readRequestId() != requestId) {
+                        throw new CancellationException();
+                    }
+                    disk.exchangeFile.writeProgress(size, done, total);
+                };
+        try {
+            progressListener.onProgress(0, 0);
+            try (var checksums = DiskChecksums.of(disk.diskFile, requestId, progressListener, true)) {
+                disk.exchangeFile.writeResponse(requestId, checksums);
+            }
+        } catch (CancellationException _) {
+            log.debug("The checksums of {} are no longer needed", disk.diskFile);
+        }
+    }
+
+    private static void close(List<OfferedDisk> offeredDisks) {
+        for (var disk : offeredDisks) {
+            try {
+                disk.exchangeFile.close();
+            } catch (IOException e) {
+                log.debug("Could not close {}", disk.exchangePath, e);
+            }
+        }
+    }
+
+    /** The disks are whole, or nobody will ask. */
+    static void endOffer(Replica replica) {
+        for (var diskIndex : replica.manifest().spec().mirroredDiskIndexes()) {
+            var exchangePath = replica.files().checksums(diskIndex);
+            if (Files.exists(exchangePath)) {
+                // Whoever shows it keeps it open, and its bytes are memory.
+                try (var file = FileChannel.open(exchangePath, StandardOpenOption.WRITE)) {
+                    file.truncate(0);
+                    Files.deleteIfExists(exchangePath);
+                } catch (IOException e) {
+                    log.debug("Could not remove {}", exchangePath, e);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,266 @@
+package dev.belay.qemu.pair;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.os.TimeMark;
+import dev.belay.os.Await;
+import dev.belay.qemu.host.PairSettings;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.Manifest;
+import dev.belay.replica.ReplicaEvent;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Looks after one half of a pair: whether its QEMU answers, how far it is on its way into lockstep,
+ * and whether its connections to the other one are there.
+ */
+final class PairMonitor {
+    private static final Logger log = LoggerFactory.getLogger(PairMonitor.class);
+    private static final Duration PING_INTERVAL = Duration.ofMillis(250);
+
+    /** Then it is asked again; whether it hangs is known long before. */
+    private static final Duration PING_TIMEOUT = Duration.ofSeconds(30);
+
+    private final PairMember member;
+    private final PairSettings settings;
+    private final CheckpointTuner tuner;
+    private final Consumer<ReplicaEvent> listener;
+    private final AtomicBoolean statusPollPending = new AtomicBoolean();
+    private final AtomicBoolean writeCheckPending = new AtomicBoolean();
+    private final AtomicBoolean pingPending = new AtomicBoolean();
+    private final AtomicBoolean tunerBusy = new AtomicBoolean();
+    private volatile boolean hung;
+
+    /** QEMU itself said, to this process, that it is in lockstep. */
+    private volatile boolean lockstepObserved;
+
+    /** Or about to be. */
+    private volatile boolean hugePagesRequested;
+
+    PairMonitor(
+            PairMember member, PairSettings settings, CheckpointTuner tuner, Consumer<ReplicaEvent> listener) {
+        this.member = member;
+        this.settings = settings;
+        this.tuner = tuner;
+        this.listener = listener;
+    }
+
+    boolean isLockstepObserved() {
+        return lockstepObserved;
+    }
+
+    boolean isHung() {
+        return hung;
+    }
+
+    void start() {
+        var thread = Thread.ofVirtual().name("pair-" + member.replica().runRight().vm());
+        if (!member.state().isSecondary()) {
+            thread.start(() -> RollingBitmaps.keepRolling(member, settings.peerFlushInterval()));
+        }
+        switch (member.state().address().purpose()) {
+            case LOCKSTEP -> thread.start(this::monitorLockstep);
+            case MIRROR -> {
+                if (!member.state().isSecondary()) {
+                    thread.start(this::monitorMirror);
+                }
+            }
+            // Whoever migrates it looks after it.
+            case MIGRATION -> {}
+        }
+    }
+
+    private void monitorLockstep() {
+        var nextPingNanos = TimeMark.now();
+        var nextTuneNanos = nextPingNanos;
+        var pollsWithoutReply = 0;
+        while (member.replica().isRunningOrExitUnreported()
+                && Await.sleepMillis(settings.pollInterval().toMillis())
+                && !member.peerLoss().isLeaving()) {
+            var client = member.replica().qmp();
+            if (client == null || !client.isOpen()) {
+                continue;
+            }
+            // Counted in looks, not in time: when this whole server stalls, we stall too, and a
+            // QEMU that had no chance to answer does not hang. Nor does one that is paused.
+            pollsWithoutReply = pingPending.get() && !member.replica().watchdogs().isPaused() ? pollsWithoutReply + 1 : 0;
+            if (pollsWithoutReply >= settings.hangTimeout().dividedBy(settings.pollInterval())) {
+                reportHung();
+            }
+            if (nextPingNanos.hasPassed() && pingPending.compareAndSet(false, true)) {
+                nextPingNanos = TimeMark.after(PING_INTERVAL);
+                ping(client);
+            }
+            if (!member.peerLoss().isLost() && statusPollPending.compareAndSet(false, true)) {
+                pollStatus(client);
+            }
+            if (member.state().stage() == PairState.Stage.LEADING) {
+                if (!member.peerLoss().isLost() && writeCheckPending.compareAndSet(false, true)) {
+                    checkPeerWrites(client);
+                }
+                if (nextTuneNanos.hasPassed() && tunerBusy.compareAndSet(false, true)) {
+                    nextTuneNanos = TimeMark.after(CheckpointTuner.POLL_INTERVAL);
+                    runTunerTask(tuner::poll);
+                } else if (!member.peerLoss().isLost()
+                        && tuner.isOverdue()
+                        && tunerBusy.compareAndSet(false, true)) {
+                    runTunerTask(tuner::forceCheckpoint);
+                }
+            }
+        }
+    }
+
+    private void runTunerTask(Runnable work) {
+        Thread.ofVirtual()
+                .name("governor-" + member.replica().runRight().vm())
+                .start(() -> {
+                    try {
+                        work.run();
+                    } catch (RuntimeException e) {
+                        // What the pair goes through is noticed elsewhere; here the next look
+                        // comes.
+                        log.debug("{}: could not measure checkpoints", member.replica().runRight(), e);
+                    } finally {
+                        tunerBusy.set(false);
+                    }
+                });
+    }
+
+    /** Answered even while QEMU's main loop is blocked; unanswered only when all of it hangs. */
+    private void ping(QmpClient client) {
+        client.executeOutOfBand("query-yank", QmpClient.arguments(), PING_TIMEOUT)
+                .whenComplete((_, failure) -> {
+                    if (failure == null) {
+                        hung = false;
+                    }
+                    pingPending.set(false);
+                });
+    }
+
+    private void reportHung() {
+        if (hung
+                || member.peerLoss().isLeaving()
+                || !member.state().isLockstep()
+                || !member.replica().isRunning()) {
+            return;
+        }
+        hung = true;
+        var reason = "QEMU has not responded for at least " + settings.hangTimeout().toMillis() + " ms";
+        log.warn("{} is hung: {}", member.replica().runRight(), reason);
+        listener.accept(new ReplicaEvent.Hung(member.replica().runRight(), reason));
+    }
+
+    /**
+     * A write that failed on the second server is acknowledged, and QEMU says so only when asked
+     * (block/replication.c, up to 11.1). That copy of the disk is worth nothing any more.
+     */
+    private void checkPeerWrites(QmpClient client) {
+        client.execute("query-xen-replication-status", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT)
+                .whenComplete((reply, _) -> {
+                    if (reply != null && reply.path("error").asBoolean() && lockstepObserved) {
+                        member.peerLoss().onPeerLost("a write to its disk failed");
+                    }
+                    writeCheckPending.set(false);
+                });
+    }
+
+    private void pollStatus(QmpClient client) {
+        var awaitingLockstep = member.state().stage() == PairState.Stage.PREPARED;
+        if (member.state().isLockstep() && !lockstepObserved) {
+            client.execute("query-migrate", PairQmp.DEFAULT_TIMEOUT)
+                    .whenComplete((reply, _) -> {
+                        if (reply != null && isColo(reply) && !lockstepObserved) {
+                            lockstepObserved = true;
+                            member.replica().watchdogs().enableTcpNoDelay();
+                        }
+                    });
+        }
+        client.execute(awaitingLockstep ? "query-migrate" : "query-chardev", PairQmp.DEFAULT_TIMEOUT)
+                .whenComplete((reply, _) -> {
+                    try {
+                        onStatusReply(awaitingLockstep, reply);
+                    } catch (IOException | RuntimeException e) {
+                        log.warn("{}: replication status check failed", member.replica().runRight(), e);
+                    } finally {
+                        statusPollPending.set(false);
+                    }
+                });
+    }
+
+    private static boolean isColo(JsonNode migration) {
+        return migration.path("status").asText().equals("colo");
+    }
+
+    private void requestHugePages() {
+        if (hugePagesRequested) {
+            return;
+        }
+        hugePagesRequested = true;
+        member.replica()
+                .manifest()
+                .qemu()
+                .map(Manifest.WatchedProcess::program)
+                .ifPresent(qemu ->
+                        HugePages.collapse(
+                                qemu,
+                                member.replica().manifest().spec().memoryMiB(),
+                                () -> member.peerLoss().isLost() || member.peerLoss().isLeaving()));
+    }
+
+    void onStatusReply(boolean awaitingLockstep, @Nullable JsonNode reply) throws IOException {
+        if (reply == null) {
+            return;
+        }
+        if (awaitingLockstep) {
+            if (isColo(reply)) {
+                member.startFollowing();
+            } else if (reply.path("status").asText().equals("active")) {
+                requestHugePages();
+            }
+            return;
+        }
+        if (member.state().isLockstep()) {
+            PairQmp.chardevs(reply)
+                    .forEach((id, endpoint) -> {
+                        if (id.matches("(mirror0|compare1|red[01])-\\d+")
+                                && endpoint.startsWith("disconnected")) {
+                            member.peerLoss().onPeerLost("a network connection to it was closed");
+                        }
+                    });
+        }
+    }
+
+    private void monitorMirror() {
+        boolean borrowing = member.isBorrowing();
+        new MirrorMonitor(
+                        member.state().address(),
+                        settings.mirrorTimeout(),
+                        member.replica().watchdogs()::wasLeaseGrantedSince,
+                        borrowing)
+                .run(
+                        () ->
+                                member.peerLoss().isLeaving()
+                                        || !member.replica().isRunningOrExitUnreported()
+                                        || member.isBorrowing() != borrowing,
+                        this::onMirrorLost);
+    }
+
+    /** What the guest wrote and the mirror does not answer fails, and pauses the guest. */
+    private void onMirrorLost(String reason) {
+        member.peerLoss().onPeerLost(reason);
+        try {
+            member.qmp()
+                    .yank(instance ->
+                            PairCommand.isPeerDiskNode(
+                                    instance.path("node-name").asText(),
+                                    member.state().peer().epoch()));
+        } catch (RuntimeException e) {
+            log.warn("{} could not be disconnected from its mirror", member.replica().runRight(), e);
+        }
+    }
+}

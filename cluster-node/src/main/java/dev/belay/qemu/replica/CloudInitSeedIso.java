@@ -1,0 +1,194 @@
+package dev.belay.qemu.replica;
+
+import dev.belay.model.CloudNetwork;
+import dev.belay.model.VmSpec;
+import dev.belay.qemu.qmp.QmpClient;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/**
+ * The medium by which cloud-init hears of a guest's first start, in the form that it calls NoCloud.
+ * Its bytes follow from the specification alone: the copies of a guest must read the same.
+ *
+ * <p>It is the least of an ISO 9660 image: one folder, and files in a row. Their names are longer
+ * than its oldest rules allow, which Linux and the BSDs do not mind. They read them in small
+ * letters and without the version at the end.
+ */
+public final class CloudInitSeedIso {
+    private static final int BLOCK_SIZE = 2048;
+    private static final int VOLUME_DESCRIPTOR_BLOCK = 16;
+    private static final int TERMINATOR_BLOCK = 17;
+    private static final int PATH_TABLE_BLOCK = 18;
+    private static final int ROOT_DIRECTORY_BLOCK = 20;
+    private static final int FIRST_FILE_BLOCK = 21;
+    private static final String STANDARD_ID = "CD001";
+
+    /** The same for all: years since 1900, month, day, hour, minute, second, time zone. */
+    private static final byte[] DATE = {126, 1, 1, 0, 0, 0, 0};
+
+    private static final byte[] CURRENT_DIRECTORY_ID = {0};
+    private static final byte[] PARENT_DIRECTORY_ID = {1};
+
+    private CloudInitSeedIso() {}
+
+    /** Puts it where the replica's QEMU finds it, if its guest is to hear anything. */
+    public static void write(Replica replica) throws IOException {
+        var spec = replica.manifest().spec();
+        if (spec.cloudInit().isPresent()) {
+            Files.write(replica.files().cloudInitIso(), build(spec));
+        }
+    }
+
+    static byte[] build(VmSpec spec) {
+        var vm = spec.name();
+        var cloudInit = spec.cloudInit().orElseThrow();
+        var network = spec.cloudNetwork();
+        // JSON is YAML, which is what is expected here.
+        var metadata = QmpClient.arguments().put("instance-id", cloudInit.instance().orElse(vm.value()));
+        metadata.put("local-hostname", cloudInit.hostname().orElse(vm.value()));
+        cloudInit.sshKeys().forEach(metadata.putArray("public-keys")::add);
+        var files = new TreeMap<String, byte[]>();
+        files.put("META-DATA", bytes(metadata.toString()));
+        // cloud-init warns about a header alone. Older VMs keep it, as a 0.2.0 node may run their
+        // other copy.
+        files.put(
+                "USER-DATA",
+                bytes(
+                        cloudInit.userData()
+                                .orElse(
+                                        network.equals(CloudNetwork.NONE)
+                                                ? "#cloud-config\n"
+                                                : "#cloud-config\n{}\n")));
+        if (network.refreshNetwork().orElse(false)) {
+            files.put(
+                    "VENDOR-DATA",
+                    bytes(
+                            "#cloud-config\nupdates: {network: {when: [boot-new-instance, boot]}}\n"));
+        }
+        network.networkConfig()
+                .or(() -> network.address().map(address -> staticNetworkConfig(spec, address)))
+                .ifPresent(config -> files.put("NETWORK-CONFIG", bytes(config)));
+        return buildImage(files);
+    }
+
+    /** Uses version 1 of the format, which every distribution understands. */
+    private static String staticNetworkConfig(VmSpec spec, String address) {
+        var network = spec.cloudNetwork();
+        var config = QmpClient.arguments().put("version", 1);
+        var subnet =
+                config.putArray("config")
+                        .addObject()
+                        .put("type", "physical")
+                        .put("name", "eth0")
+                        .put("mac_address", spec.nics().getFirst().mac())
+                        .putArray("subnets")
+                        .addObject()
+                        .put("type", address.contains(":") ? "static6" : "static")
+                        .put("address", address);
+        network.gateway().ifPresent(gateway -> subnet.put("gateway", gateway));
+        network.dns().forEach(server -> subnet.withArrayProperty("dns_nameservers").add(server));
+        return config.toString();
+    }
+
+    private static byte[] bytes(String text) {
+        return text.getBytes(StandardCharsets.UTF_8);
+    }
+
+    private static byte[] buildImage(SortedMap<String, byte[]> files) {
+        var rootDirectory = ByteBuffer.allocate(BLOCK_SIZE);
+        putDirectoryRecord(rootDirectory, CURRENT_DIRECTORY_ID, ROOT_DIRECTORY_BLOCK, BLOCK_SIZE, true);
+        putDirectoryRecord(rootDirectory, PARENT_DIRECTORY_ID, ROOT_DIRECTORY_BLOCK, BLOCK_SIZE, true);
+        int blockCount = FIRST_FILE_BLOCK;
+        for (var file : files.entrySet()) {
+            int size = file.getValue().length;
+            putDirectoryRecord(rootDirectory, bytes(file.getKey() + ".;1"), blockCount, size, false);
+            blockCount += Math.ceilDiv(size, BLOCK_SIZE);
+        }
+        var image = ByteBuffer.allocate(blockCount * BLOCK_SIZE);
+        image.put(VOLUME_DESCRIPTOR_BLOCK * BLOCK_SIZE, volumeDescriptor(blockCount));
+        image.put(TERMINATOR_BLOCK * BLOCK_SIZE, bytes("\0" + STANDARD_ID + "\1")).put(TERMINATOR_BLOCK * BLOCK_SIZE, (byte) 0xff);
+        image.put(PATH_TABLE_BLOCK * BLOCK_SIZE, pathTable(ByteOrder.LITTLE_ENDIAN));
+        image.put((PATH_TABLE_BLOCK + 1) * BLOCK_SIZE, pathTable(ByteOrder.BIG_ENDIAN));
+        image.put(ROOT_DIRECTORY_BLOCK * BLOCK_SIZE, rootDirectory.array());
+        int block = FIRST_FILE_BLOCK;
+        for (var content : files.values()) {
+            image.put(block * BLOCK_SIZE, content);
+            block += Math.ceilDiv(content.length, BLOCK_SIZE);
+        }
+        return image.array();
+    }
+
+    /**
+     * @param totalBlocks how many the whole image has
+     */
+    private static byte[] volumeDescriptor(int totalBlocks) {
+        var volume = ByteBuffer.allocate(BLOCK_SIZE);
+        volume.put(bytes("\1" + STANDARD_ID + "\1\0"));
+        putPaddedText(volume, "", 32);
+        putPaddedText(volume, "CIDATA", 32);
+        skip(volume, 8);
+        putBothEndianInt(volume, totalBlocks);
+        skip(volume, 32);
+        putBothEndianShort(volume, 1);
+        putBothEndianShort(volume, 1);
+        putBothEndianShort(volume, BLOCK_SIZE);
+        putBothEndianInt(volume, pathTable(ByteOrder.LITTLE_ENDIAN).length);
+        volume.order(ByteOrder.LITTLE_ENDIAN).putInt(PATH_TABLE_BLOCK).putInt(0);
+        volume.order(ByteOrder.BIG_ENDIAN).putInt(PATH_TABLE_BLOCK + 1).putInt(0);
+        putDirectoryRecord(volume, CURRENT_DIRECTORY_ID, ROOT_DIRECTORY_BLOCK, BLOCK_SIZE, true);
+        // Who made it, of what, and where that is written.
+        putPaddedText(volume, "", 4 * 128 + 3 * 37);
+        for (int date = 0; date < 4; date++) {
+            volume.put(bytes("0".repeat(16))).put((byte) 0);
+        }
+        volume.put((byte) 1);
+        return volume.array();
+    }
+
+    /** The table of folders: the first alone. */
+    private static byte[] pathTable(ByteOrder order) {
+        return ByteBuffer.allocate(10)
+                .order(order)
+                .put((byte) 1)
+                .put((byte) 0)
+                .putInt(ROOT_DIRECTORY_BLOCK)
+                .putShort((short) 1)
+                .array();
+    }
+
+    private static void putDirectoryRecord(ByteBuffer buffer, byte[] name, int block, int size, boolean isDirectory) {
+        int padding = 1 - name.length % 2;
+        buffer.put((byte) (33 + name.length + padding)).put((byte) 0);
+        putBothEndianInt(buffer, block);
+        putBothEndianInt(buffer, size);
+        buffer.put(DATE).put((byte) (isDirectory ? 2 : 0));
+        skip(buffer, 2);
+        putBothEndianShort(buffer, 1);
+        buffer.put((byte) name.length).put(name);
+        skip(buffer, padding);
+    }
+
+    /** Most numbers are there twice. */
+    private static void putBothEndianInt(ByteBuffer buffer, int number) {
+        buffer.order(ByteOrder.LITTLE_ENDIAN).putInt(number);
+        buffer.order(ByteOrder.BIG_ENDIAN).putInt(number);
+    }
+
+    private static void putBothEndianShort(ByteBuffer buffer, int number) {
+        buffer.order(ByteOrder.LITTLE_ENDIAN).putShort((short) number);
+        buffer.order(ByteOrder.BIG_ENDIAN).putShort((short) number);
+    }
+
+    private static void putPaddedText(ByteBuffer buffer, String text, int length) {
+        buffer.put(bytes(text + " ".repeat(length - text.length())));
+    }
+
+    private static void skip(ByteBuffer buffer, int count) {
+        buffer.position(buffer.position() + count);
+    }
+}

@@ -1,0 +1,60 @@
+package dev.belay.qemu.replica;
+
+import dev.belay.replica.GuestEndpoint;
+import dev.belay.replica.GuestChannel;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** Opens the doors of one replica's guest. */
+public final class GuestChannelFactory {
+    private final Replica replica;
+    private final GuestPauseTracker pauseTracker;
+    private final AtomicLong screenshotCounter = new AtomicLong();
+
+    GuestChannelFactory(Replica replica, GuestPauseTracker pauseTracker) {
+        this.replica = replica;
+        this.pauseTracker = pauseTracker;
+    }
+
+    /** Blocks for a moment. */
+    public GuestChannel open(GuestEndpoint endpoint) throws IOException {
+        var files = replica.files();
+        return switch (endpoint) {
+            case SCREEN -> connect(endpoint, files.vncSocket());
+            case CONSOLE -> new BufferedConsoleChannel(connect(endpoint, files.consoleSocket()));
+            case FILES -> GuestFreezeSession.begin(replica);
+            case ADDRESSES -> GuestAddresses.of(replica);
+            case PICTURE -> {
+                var qemu = replica.qmp();
+                if (qemu == null || !Files.exists(files.vncSocket())) {
+                    throw missingEndpointException(endpoint);
+                }
+                yield GuestScreenshot.take(
+                        qemu,
+                        files.grants(ReplicaFiles.Role.QEMU),
+                        files.screenshot(screenshotCounter.incrementAndGet()));
+            }
+        };
+    }
+
+    private GuestChannel connect(GuestEndpoint endpoint, Path socket) throws IOException {
+        if (!Files.exists(socket)) {
+            throw missingEndpointException(endpoint);
+        }
+        return GuestSocket.connect(socket, pauseTracker);
+    }
+
+    private HypervisorException missingEndpointException(GuestEndpoint endpoint) {
+        var vm = replica.runRight().vm();
+        return new HypervisorException(
+                endpoint == GuestEndpoint.CONSOLE
+                        ? "VM '%s' was started by an older Belay version without serial console input; stop and start the VM"
+                                .formatted(vm)
+                        : "VM '%s' has no screen; stop the VM, set 'screen: yes' in its file and apply it with belay vm change -f"
+                                .formatted(vm),
+                false);
+    }
+}

@@ -1,0 +1,141 @@
+package dev.belay.qemu.replica;
+
+import dev.belay.os.TimeMark;
+import dev.belay.os.Await;
+import dev.belay.replica.GuestChannel;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A guest whose file systems are frozen, until this is closed or has lasted too long: programs in
+ * the guest stand still as soon as they write. What a dead process of the node left frozen, or what
+ * moved away meanwhile, is thawed by {@link GuestClock}.
+ */
+final class GuestFreezeSession implements GuestChannel {
+    private static final Logger log = LoggerFactory.getLogger(GuestFreezeSession.class);
+
+    /** An agent that is not running must not cost the whole freeze timeout. */
+    private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(10);
+
+    /** Counted from the agent's answer. */
+    private static final Duration MAX_FREEZE_DURATION = Duration.ofSeconds(8);
+
+    private static final long THAW_RETRY_MILLIS = 1000;
+
+    private final Replica replica;
+    private final CountDownLatch thawRequested = new CountDownLatch(1);
+
+    /** An order that is still on its way would come after the one to thaw. */
+    private final CountDownLatch freezeAttempted = new CountDownLatch(1);
+
+    private volatile boolean mayBeFrozen;
+
+    private GuestFreezeSession(Replica replica) {
+        this.replica = replica;
+    }
+
+    static GuestFreezeSession begin(Replica replica) throws IOException {
+        return begin(replica, replica.manifest().spec().guestOs().freezeTimeout(), MAX_FREEZE_DURATION);
+    }
+
+    /** Returns when the file systems are frozen. On failure they are thawed again. */
+    static GuestFreezeSession begin(Replica replica, Duration freezeTimeout, Duration maxDuration)
+            throws IOException {
+        if (!replica.tryBeginFreeze()) {
+            throw new HypervisorException(
+                    "another backup is already freezing the file systems", false);
+        }
+        var session = new GuestFreezeSession(replica);
+        // First: however this goes on, somebody thaws them.
+        Thread.ofVirtual()
+                .name("quiet-" + replica.runRight().vm())
+                .start(() -> session.thawAfter(maxDuration));
+        try {
+            session.freeze(freezeTimeout);
+            return session;
+        } catch (IOException e) {
+            session.close();
+            throw new HypervisorException("the guest agent failed: " + e.getMessage(), false);
+        } catch (RuntimeException e) {
+            session.close();
+            throw e;
+        } finally {
+            session.freezeAttempted.countDown();
+        }
+    }
+
+    private void freeze(Duration timeout) throws IOException {
+        var deadline = TimeMark.after(timeout);
+        try (var agent =
+                GuestAgent.connect(
+                        replica.files().agentSocket(), HANDSHAKE_TIMEOUT, timeout.plus(HANDSHAKE_TIMEOUT))) {
+            if (!deadline.hasPassed()) {
+                mayBeFrozen = true;
+                agent.freeze();
+            }
+        }
+        if (deadline.hasPassed()) {
+            throw new IOException("timed out after %d s".formatted(timeout.toSeconds()));
+        }
+    }
+
+    private void thawAfter(Duration maxDuration) {
+        try {
+            freezeAttempted.await();
+            if (!thawRequested.await(maxDuration.toMillis(), TimeUnit.MILLISECONDS)) {
+                log.warn(
+                        "{}: file systems were frozen for too long; thawing them", replica.runRight());
+                thawRequested.countDown();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        boolean isWarningLogged = false;
+        while (mayBeFrozen && replica.hasActiveGuest() && !thaw(isWarningLogged)) {
+            isWarningLogged = true;
+        }
+        replica.endFreeze();
+    }
+
+    private boolean thaw(boolean isWarningLogged) {
+        try (var agent = GuestAgent.connect(replica.files().agentSocket())) {
+            agent.thaw();
+            return true;
+        } catch (IOException e) {
+            if (!isWarningLogged) {
+                log.warn(
+                        "{}: could not thaw the file systems; retrying: {}",
+                        replica.runRight(),
+                        e.getMessage());
+            }
+            return !Await.sleepMillis(THAW_RETRY_MILLIS);
+        }
+    }
+
+    /** Waits until they are thawed, or are about to be. */
+    @Override
+    public byte[] read() throws IOException {
+        try {
+            thawRequested.await();
+            return new byte[0];
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException(e);
+        }
+    }
+
+    @Override
+    public void write(byte[] bytes) {
+        throw new UnsupportedOperationException("A file system freeze accepts no input.");
+    }
+
+    @Override
+    public void close() {
+        thawRequested.countDown();
+    }
+}

@@ -1,0 +1,167 @@
+package dev.belay.qemu.uplink;
+
+import dev.belay.os.Await;
+import dev.belay.qemu.network.SocketArpProbe;
+import dev.belay.qemu.network.ArpProbe;
+import dev.belay.qemu.network.Link;
+import java.io.IOException;
+import java.net.Inet4Address;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ThreadFactory;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Detects an uplink that has a carrier but no connectivity, for example because its switch hangs.
+ * It sends ARP requests for the gateway through the uplink itself.
+ */
+final class GatewayMonitor implements AutoCloseable {
+    private static final Logger log = LoggerFactory.getLogger(GatewayMonitor.class);
+    private static final Duration PROBE_INTERVAL = Duration.ofMillis(500);
+
+    /** Counts probes, not time, because a paused server sends none. */
+    private static final int MAX_MISSED_PROBES = 4;
+
+    /** Of the kernel's table of routes, in hexadecimal and this machine's byte order. */
+    private static final Path ROUTES = Path.of("/proc/thread-self/net/route");
+
+    private static final String UNSPECIFIED_ADDRESS = "00000000";
+
+    interface Prober {
+        ArpProbe send(Link uplink, Inet4Address gateway) throws IOException;
+    }
+
+    private final Map<String, String> configuredGateways;
+    private final Supplier<BridgeView> viewSupplier;
+    private final Runnable onChange;
+
+    /** How many questions in a row each bridge's gateway has not answered, once it has. */
+    private final Map<String, Integer> missedProbes = new HashMap<>();
+
+    private volatile Map<String, Boolean> reachability = Map.of();
+    private volatile boolean closed;
+
+    /**
+     * @param configuredGateways by bridge, as configured; others are found by the default route
+     * @param onChange run when a gateway has fallen silent, or answers again
+     */
+    GatewayMonitor(Map<String, String> configuredGateways, Supplier<BridgeView> viewSupplier, Runnable onChange) {
+        this.configuredGateways = configuredGateways;
+        this.viewSupplier = viewSupplier;
+        this.onChange = onChange;
+    }
+
+    void start(ThreadFactory threadFactory) {
+        threadFactory.newThread(this::probeLoop).start();
+    }
+
+    /**
+     * Whether the gateway answers, by bridge. One that has none, or whose gateway never answered,
+     * is not there: many do not answer to everybody.
+     */
+    Map<String, Boolean> reachability() {
+        return reachability;
+    }
+
+    private void probeLoop() {
+        while (!closed && !Thread.currentThread().isInterrupted()) {
+            probeAll(SocketArpProbe::send, () -> Await.sleepMillis(PROBE_INTERVAL.toMillis()));
+        }
+    }
+
+    /**
+     * All probes share one interval, so that neither timeouts nor further bridges delay detection.
+     * TCP's backoff can double any delay for a client.
+     */
+    void probeAll(Prober prober, Runnable awaitReplies) {
+        var view = viewSupplier.get();
+        var probes = new HashMap<String, ArpProbe>();
+        try {
+            for (var bridge : view.bridges()) {
+                send(prober, view, bridge).ifPresent(probe -> probes.put(bridge, probe));
+            }
+            awaitReplies.run();
+            probes.forEach(this::recordResult);
+            var newReachability = new HashMap<String, Boolean>();
+            missedProbes.forEach((bridge, missedCount) -> newReachability.put(bridge, missedCount < MAX_MISSED_PROBES));
+            if (!newReachability.equals(reachability)) {
+                reachability = Map.copyOf(newReachability);
+                onChange.run();
+            }
+        } finally {
+            probes.values().forEach(ArpProbe::close);
+        }
+    }
+
+    private Optional<ArpProbe> send(Prober prober, BridgeView view, String bridge) {
+        try {
+            var gateway = gateway(bridge);
+            var uplink = view.link(bridge).flatMap(view::uplinkPort).filter(Link::hasCarrier);
+            if (gateway.isPresent() && uplink.isPresent()) {
+                return Optional.of(prober.send(uplink.get(), gateway.get()));
+            }
+            missedProbes.remove(bridge);
+        } catch (IOException e) {
+            // A probe that was not sent does not count as unanswered.
+            log.debug("Could not probe the gateway of {}", bridge, e);
+        }
+        return Optional.empty();
+    }
+
+    private void recordResult(String bridge, ArpProbe probe) {
+        try {
+            if (probe.hasReply()) {
+                missedProbes.put(bridge, 0);
+            } else {
+                missedProbes.computeIfPresent(bridge, (_, missedCount) -> Math.min(missedCount + 1, MAX_MISSED_PROBES));
+            }
+        } catch (IOException e) {
+            log.debug("Could not read the reply from the gateway of {}", bridge, e);
+        }
+    }
+
+    private Optional<Inet4Address> gateway(String bridge) throws IOException {
+        var configuredGateway = configuredGateways.get(bridge);
+        if (configuredGateway != null) {
+            return Optional.of((Inet4Address) InetAddress.getByName(configuredGateway));
+        }
+        try (var routes = Files.lines(ROUTES)) {
+            return routes.map(line -> line.split("\\s+"))
+                    .filter(fields -> fields.length > 2)
+                    .filter(fields -> fields[0].equals(bridge) && fields[1].equals(UNSPECIFIED_ADDRESS))
+                    .map(fields -> fields[2])
+                    .filter(gateway -> !gateway.equals(UNSPECIFIED_ADDRESS))
+                    .findFirst()
+                    .map(GatewayMonitor::parseAddress);
+        }
+    }
+
+    private static Inet4Address parseAddress(String hex) {
+        int bytes = Integer.reverseBytes(Integer.parseUnsignedInt(hex, 16));
+        try {
+            return (Inet4Address)
+                    InetAddress.getByAddress(
+                            new byte[] {
+                                (byte) (bytes >> 24),
+                                (byte) (bytes >> 16),
+                                (byte) (bytes >> 8),
+                                (byte) bytes
+                            });
+        } catch (UnknownHostException e) {
+            throw new IllegalStateException("Invalid IPv4 address length", e);
+        }
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+    }
+}

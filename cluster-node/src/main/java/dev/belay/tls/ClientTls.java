@@ -1,0 +1,198 @@
+package dev.belay.tls;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.CertificateException;
+import java.security.cert.CertificateFactory;
+import java.security.cert.X509Certificate;
+import java.util.Optional;
+import java.util.stream.Stream;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLHandshakeException;
+import javax.net.ssl.SSLSocket;
+import javax.net.ssl.TrustManager;
+import javax.net.ssl.TrustManagerFactory;
+import javax.net.ssl.X509ExtendedTrustManager;
+
+/** Whose certificates are trusted. */
+public final class ClientTls {
+    private static final int TIMEOUT_MILLIS = 10_000; // ms
+
+    private ClientTls() {}
+
+    /**
+     * @param file a PEM file; empty: whom the system trusts, as the JDK has a list of its own
+     * @throws IllegalStateException if the certificates cannot be loaded
+     */
+    public static SSLContext fromCaFile(Optional<Path> file) {
+        var caFile = file.or(ClientTls::findSystemCaBundle);
+        try {
+            return caFile.isPresent() ? createContext(caFile.get()) : SSLContext.getDefault();
+        } catch (GeneralSecurityException | IOException e) {
+            throw new IllegalStateException(
+                    "Cannot load trusted certificates from %s: %s"
+                            .formatted(caFile.map(Path::toString).orElse("the JDK"), e));
+        }
+    }
+
+    /** Trusts whom the system trusts. */
+    public static SSLContext systemDefault() {
+        return fromCaFile(Optional.empty());
+    }
+
+    /** Trusts this one certificate, whatever names it has. */
+    public static SSLContext pinnedTo(Fingerprint fingerprint) {
+        return pinnedTo(Optional.of(fingerprint));
+    }
+
+    /**
+     * @param fingerprint empty: any
+     */
+    public static SSLContext pinnedTo(Optional<Fingerprint> fingerprint) {
+        return createContext(new PinningTrustManager(fingerprint));
+    }
+
+    /**
+     * Looks whether a node shows a certificate that {@code sslContext} does not know.
+     *
+     * @return its fingerprint; empty: it is trusted
+     */
+    public static Optional<Fingerprint> findUntrustedFingerprint(URI node, SSLContext sslContext) throws IOException {
+        try {
+            handshake(node, sslContext);
+            return Optional.empty();
+        } catch (SSLHandshakeException _) {
+            var acceptAll = new PinningTrustManager(Optional.empty());
+            handshake(node, createContext(acceptAll));
+            return acceptAll.presentedFingerprint();
+        }
+    }
+
+    private static void handshake(URI node, SSLContext sslContext) throws IOException {
+        try (var socket = new Socket()) {
+            socket.connect(new InetSocketAddress(node.getHost(), node.getPort()), TIMEOUT_MILLIS);
+            socket.setSoTimeout(TIMEOUT_MILLIS);
+            var tlsSocket =
+                    (SSLSocket)
+                            sslContext.getSocketFactory()
+                                    .createSocket(socket, node.getHost(), node.getPort(), true);
+            var parameters = tlsSocket.getSSLParameters();
+            parameters.setEndpointIdentificationAlgorithm("HTTPS");
+            tlsSocket.setSSLParameters(parameters);
+            tlsSocket.startHandshake();
+        }
+    }
+
+    private static SSLContext createContext(PinningTrustManager trustManager) {
+        try {
+            var context = SSLContext.getInstance("TLS");
+            context.init(null, new TrustManager[] {trustManager}, null);
+            return context;
+        } catch (GeneralSecurityException e) {
+            throw new IllegalStateException("TLS is not available in this Java runtime", e);
+        }
+    }
+
+    /** Trusts the certificate with a fingerprint that somebody has compared, or any. */
+    private static final class PinningTrustManager extends X509ExtendedTrustManager {
+        private final Optional<Fingerprint> expected;
+        private Optional<Fingerprint> presentedFingerprint = Optional.empty();
+
+        PinningTrustManager(Optional<Fingerprint> expected) {
+            this.expected = expected;
+        }
+
+        Optional<Fingerprint> presentedFingerprint() {
+            return presentedFingerprint;
+        }
+
+        private void check(X509Certificate[] chain) throws CertificateException {
+            var actual = Fingerprint.of(chain[0]);
+            presentedFingerprint = Optional.of(actual);
+            if (expected.filter(pinned -> !pinned.equals(actual)).isPresent()) {
+                throw new CertificateException("fingerprint mismatch: the node presented " + actual);
+            }
+        }
+
+        @Override
+        public void checkServerTrusted(X509Certificate[] chain, String authType, Socket socket)
+                throws CertificateException {
+            check(chain);
+        }
+
+        @Override
+        public void checkServerTrusted(X509Certificate[] chain, String authType, SSLEngine engine)
+                throws CertificateException {
+            check(chain);
+        }
+
+        @Override
+        public void checkServerTrusted(X509Certificate[] chain, String authType)
+                throws CertificateException {
+            check(chain);
+        }
+
+        @Override
+        public void checkClientTrusted(X509Certificate[] chain, String authType, Socket socket)
+                throws CertificateException {
+            throw new CertificateException("Client certificates are not supported");
+        }
+
+        @Override
+        public void checkClientTrusted(X509Certificate[] chain, String authType, SSLEngine engine)
+                throws CertificateException {
+            throw new CertificateException("Client certificates are not supported");
+        }
+
+        @Override
+        public void checkClientTrusted(X509Certificate[] chain, String authType)
+                throws CertificateException {
+            throw new CertificateException("Client certificates are not supported");
+        }
+
+        @Override
+        public X509Certificate[] getAcceptedIssuers() {
+            return new X509Certificate[0];
+        }
+    }
+
+    private static SSLContext createContext(Path file) throws GeneralSecurityException, IOException {
+        var factory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+        factory.init(loadTrustStore(file));
+        var context = SSLContext.getInstance("TLS");
+        context.init(null, factory.getTrustManagers(), null);
+        return context;
+    }
+
+    /**
+     * Finds the system's own list: first where Debian and its kin have it, then where Red Hat does.
+     */
+    private static Optional<Path> findSystemCaBundle() {
+        return Stream.of("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt")
+                .map(Path::of)
+                .filter(Files::isReadable)
+                .findFirst();
+    }
+
+    private static KeyStore loadTrustStore(Path file) throws GeneralSecurityException, IOException {
+        var store = KeyStore.getInstance(KeyStore.getDefaultType());
+        store.load(null, null);
+        try (var in = Files.newInputStream(file)) {
+            for (var certificate :
+                    CertificateFactory.getInstance("X.509").generateCertificates(in)) {
+                store.setCertificateEntry(String.valueOf(store.size()), certificate);
+            }
+        }
+        if (store.size() == 0) {
+            throw new CertificateException("no certificates found");
+        }
+        return store;
+    }
+}

@@ -1,0 +1,171 @@
+package dev.belay.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.sun.net.httpserver.HttpServer;
+import dev.belay.http.SharedTokenAuth;
+import dev.belay.http.TestCertificate;
+import dev.belay.http.TestNode;
+import dev.belay.tls.ServerCertificate;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+
+/** How commands are let in by nodes that ask for a token or speak HTTPS. */
+@Timeout(300)
+class CliAuthenticationTest {
+    private static final String TOKEN = "0123456789abcdef";
+
+    @TempDir private Path directory;
+    private final Map<String, String> environment = new HashMap<>();
+    private final StringWriter output = new StringWriter();
+
+    @Command(name = "belay", mixinStandardHelpOptions = true, scope = CommandLine.ScopeType.INHERIT)
+    private static final class RootCommand {}
+
+    private int runCli(String args) {
+        output.getBuffer().setLength(0);
+        var commandLine = new CommandLine(new RootCommand());
+        CliCommands.all(name -> Optional.ofNullable(environment.get(name)))
+                .forEach(commandLine::addSubcommand);
+        commandLine.setOut(new PrintWriter(output)).setErr(new PrintWriter(output));
+        return commandLine.execute(args.split(" "));
+    }
+
+    /** Notes what it is sent, and has no VMs. */
+    private static final class RecordingServer implements AutoCloseable {
+        private final HttpServer server;
+        private final Set<String> authHeaders = ConcurrentHashMap.newKeySet();
+
+        RecordingServer() throws IOException {
+            server =
+                    HttpServer.create(
+                            new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+            server.createContext(
+                    "/",
+                    exchange -> {
+                        authHeaders.add(
+                                String.valueOf(
+                                        exchange.getRequestHeaders().getFirst("Authorization")));
+                        var emptyList = "[]".getBytes(StandardCharsets.US_ASCII);
+                        exchange.sendResponseHeaders(200, emptyList.length);
+                        exchange.getResponseBody().write(emptyList);
+                        exchange.close();
+                    });
+            server.start();
+        }
+
+        URI uri() {
+            return URI.create("http://127.0.0.1:" + server.getAddress().getPort());
+        }
+
+        Set<String> drainAuthHeaders() {
+            var snapshot = new HashSet<>(authHeaders);
+            authHeaders.clear();
+            return snapshot;
+        }
+
+        @Override
+        public void close() {
+            server.stop(0);
+        }
+    }
+
+    @Test
+    void readsTokenFromOptionOrEnvironment() throws IOException {
+        var tokenFile = Files.writeString(directory.resolve("token"), TOKEN + "\n");
+        try (var node = new RecordingServer()) {
+            var listCommand = "vm list --api " + node.uri();
+            assertThat(runCli(listCommand + " --token-file " + tokenFile)).isZero();
+            assertThat(node.drainAuthHeaders()).containsExactly("Bearer " + TOKEN);
+            assertThat(output.toString())
+                    .contains("belay vm --api " + node.uri() + " --token-file " + tokenFile + " create")
+                    .doesNotContain(TOKEN);
+
+            environment.put("BELAY_TOKEN_FILE", tokenFile.toString());
+            assertThat(runCli(listCommand)).isZero();
+            assertThat(node.drainAuthHeaders()).containsExactly("Bearer " + TOKEN);
+
+            environment.put("BELAY_TOKEN", "another");
+            assertThat(runCli(listCommand)).isZero();
+            assertThat(node.drainAuthHeaders()).containsExactly("Bearer another");
+            assertThat(runCli(listCommand + " --token-file " + tokenFile)).isZero();
+            assertThat(node.drainAuthHeaders()).containsExactly("Bearer " + TOKEN);
+        }
+    }
+
+    @Test
+    void sendsTokenOnlyToExplicitlyConfiguredNode() throws IOException {
+        environment.put("BELAY_TOKEN", TOKEN);
+        environment.put("BELAY_LAB_HOME", directory.toString());
+        try (var node = new RecordingServer()) {
+            Files.createDirectories(directory.resolve("small"));
+            Files.writeString(
+                    directory.resolve("small/lab.json"),
+                    "{\"nodes\": [{\"api\": \"%s\"}]}".formatted(node.uri()));
+
+            assertThat(runCli("vm list --lab small")).isZero();
+            assertThat(node.drainAuthHeaders()).containsExactly("null");
+            environment.put("BELAY_API", node.uri().toString());
+            assertThat(runCli("vm list")).isZero();
+            assertThat(node.drainAuthHeaders()).containsExactly("Bearer " + TOKEN);
+        }
+    }
+
+    @Test
+    void reportsInvalidTokenWithoutSendingOrPrintingIt() throws IOException {
+        try (var node = new RecordingServer()) {
+            var listCommand = "vm list --api " + node.uri();
+            assertThat(runCli(listCommand + " --token-file " + directory.resolve("none"))).isEqualTo(1);
+            assertThat(output.toString()).contains("Cannot read", "--token-file");
+
+            environment.put("BELAY_TOKEN", TOKEN + "\n" + TOKEN);
+            assertThat(runCli(listCommand)).isEqualTo(1);
+            assertThat(output.toString()).contains("BELAY_TOKEN").doesNotContain(TOKEN);
+            assertThat(node.drainAuthHeaders()).isEmpty();
+        }
+    }
+
+    @Test
+    void connectsOverHttpsOnlyIfCertificateIsTrusted() throws IOException {
+        var selfSigned = TestCertificate.generate(directory);
+        var tls = ServerCertificate.read(selfSigned.certificate(), selfSigned.key());
+        try (var node = new TestNode(new SharedTokenAuth(Optional.empty()), Optional.of(tls))) {
+            var listCommand = "server list --api " + node.uri();
+            assertThat(node.uri()).hasScheme("https");
+            assertThat(runCli(listCommand + " --ca-file " + selfSigned.certificate())).as("%s", output).isZero();
+            assertThat(output.toString()).contains("alpha");
+
+            assertThat(runCli(listCommand)).isEqualTo(1);
+            assertThat(output.toString()).contains("certificate", "--ca-file");
+            // Nothing was sent: that is certain, and told so.
+            assertThat(runCli("vm start web --api " + node.uri())).isEqualTo(1);
+            assertThat(output.toString()).contains("--ca-file").doesNotContain("may or may not");
+
+            assertThat(runCli(listCommand + " --ca-file " + selfSigned.key())).isEqualTo(1);
+            assertThat(output.toString()).contains("trusted certificates", "node.key");
+
+            environment.put("BELAY_CA_FILE", selfSigned.certificate().toString());
+            assertThat(runCli(listCommand)).isZero();
+            assertThat(runCli(listCommand.replace("https", "http"))).isEqualTo(1);
+            assertThat(output.toString()).contains("https");
+        }
+    }
+}

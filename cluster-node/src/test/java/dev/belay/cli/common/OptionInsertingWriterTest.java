@@ -1,0 +1,42 @@
+package dev.belay.cli.common;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Commands that an answer names ask the same nodes as the one that prints it. */
+class OptionInsertingWriterTest {
+    private static String render(String text, String options, boolean isJson) {
+        var out = new StringWriter();
+        new OptionInsertingWriter(new PrintWriter(out), options, isJson).println(text);
+        return out.toString().strip();
+    }
+
+    @Test
+    void rewritesOnlyExplanationFieldOfJsonAndEscapesQuotes() {
+        assertThat(
+                        render(
+                                "{\"reason\":\"belay vm list\",\"explanation\":\"Say \\\"on\\\": belay vm start web\"}",
+                                " --ca-file \"a b\"",
+                                true))
+                .isEqualTo(
+                        "{\"reason\":\"belay vm list\",\"explanation\":\"Say \\\"on\\\": belay vm --ca-file \\\"a b\\\" start web\"}");
+    }
+
+    @Test
+    void rewritesAllSuggestionsInPlainText() {
+        assertThat(render("See: belay events web", " --lab x", false))
+                .isEqualTo("See: belay events --lab x web");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"status", "what-if", "drill", "image", "cluster", "alert"})
+    void insertsOptionsAfterCommandName(String command) {
+        assertThat(render("Run: belay " + command, " --lab x", false))
+                .endsWith(command + " --lab x");
+    }
+}

@@ -1,0 +1,93 @@
+package dev.belay.doctor;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.admin.Readiness;
+import dev.belay.doctor.Finding.Verdict;
+import dev.belay.http.TestNode;
+import dev.belay.model.ServerName;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** What is said of a node that runs, by its real endpoint. */
+@Timeout(300)
+class LocalNodeCheckTest {
+    private final TestNode node = new TestNode();
+
+    @AfterEach
+    void close() {
+        node.close();
+    }
+
+    private LocalNodeCheck newCheck() {
+        return new LocalNodeCheck(node.uri().resolve("/api/v1/"), "alpha", Duration.ofMinutes(1));
+    }
+
+    @Test
+    void passesWhenNodeIsReady() {
+        assertThat(newCheck().run()).extracting(Finding::verdict).containsExactly(Verdict.GOOD);
+    }
+
+    @Test
+    void reportsWhyNodeIsNotReady() {
+        node.cluster.readiness =
+                new Readiness(
+                        false, "no quorum answers", new ServerName("alpha"), Optional.empty());
+
+        assertThat(newCheck().run())
+                .first()
+                .satisfies(finding -> {
+                    assertThat(finding.verdict()).isEqualTo(Verdict.BAD);
+                    assertThat(finding.description()).contains("no quorum answers");
+                    assertThat(finding.remedy()).contains("quorum");
+                });
+    }
+
+    @Test
+    void reportsClockSkew() {
+        node.cluster.witnessClockOffset = Optional.of(Duration.ofSeconds(-7));
+
+        assertThat(newCheck().run())
+                .anySatisfy(finding -> {
+                    assertThat(finding.subject()).isEqualTo("clock of gamma");
+                    assertThat(finding.verdict()).isEqualTo(Finding.Verdict.POOR);
+                    assertThat(finding.description()).contains("7 s behind");
+                    assertThat(finding.remedy()).contains("NTP");
+                });
+    }
+
+    @Test
+    void readsQemuVersionAndLockstepSupport() {
+        var status = newCheck().nodeStatus().orElseThrow();
+        assertThat(status.path("qemu").asText()).isEqualTo("11.1.3");
+        assertThat(LockstepCheck.evaluateNodeStatus(status).verdict()).isEqualTo(Verdict.GOOD);
+    }
+
+    @Test
+    void includesNodeExplanationWhenLockstepIsUnavailable() throws IOException {
+        var json = new ObjectMapper();
+        var finding =
+                LockstepCheck.evaluateNodeStatus(
+                        json.readTree(
+                                """
+                                {"lockstep": false, "explanation": "It is up. No VM runs in lockstep there: no room."}
+                                """));
+        assertThat(finding.verdict()).isEqualTo(Verdict.POOR);
+        assertThat(finding.description()).contains("no room");
+        assertThat(LockstepCheck.evaluateNodeStatus(json.readTree("{\"lockstep\": null}")).verdict())
+                .isEqualTo(Verdict.UNKNOWN);
+    }
+
+    @Test
+    void reportsUnknownWhenNodeIsNotListening() {
+        var check = newCheck();
+        node.close();
+        assertThat(check.run()).extracting(Finding::verdict).isEqualTo(List.of(Verdict.UNKNOWN));
+    }
+}

@@ -1,0 +1,54 @@
+package dev.belay.feature.alert;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.sun.net.httpserver.HttpServer;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+
+class HeartbeatChannelTest {
+
+    @Test
+    void sendsHeartbeatsOnlyWhileNodeIsLeader() throws Exception {
+        var requestCount = new AtomicInteger();
+        var isLeader = new AtomicBoolean();
+
+        var server =
+                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext(
+                "/",
+                exchange -> {
+                    // The first one fails, which keeps nobody from the next.
+                    exchange.sendResponseHeaders(requestCount.getAndIncrement() == 0 ? 500 : 204, -1);
+                    exchange.close();
+                });
+        server.start();
+        try {
+            var heartbeat =
+                    new HeartbeatChannel(
+                            "heartbeat",
+                            () ->
+                                    WebhookClient.Payload.get(
+                                            "http://127.0.0.1:%d/ping"
+                                                    .formatted(server.getAddress().getPort())),
+                            isLeader::get,
+                            Duration.ZERO);
+            heartbeat.sendDue();
+            assertThat(requestCount).as("by a node that does not lead").hasValue(0);
+            isLeader.set(true);
+            assertThat(heartbeat.isUntried()).isTrue();
+            heartbeat.sendDue();
+            assertThat(heartbeat.isUntried()).isFalse();
+            assertThat(heartbeat.lastFailure().orElseThrow().error()).contains("500");
+            heartbeat.sendDue();
+            assertThat(heartbeat.lastFailure()).isEmpty();
+            assertThat(requestCount).hasValue(2);
+        } finally {
+            server.stop(0);
+        }
+    }
+}

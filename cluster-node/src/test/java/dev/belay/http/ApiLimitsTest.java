@@ -1,0 +1,104 @@
+package dev.belay.http;
+
+import java.util.concurrent.CompletableFuture;
+import static dev.belay.http.ProblemAssert.assertProblem;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Test;
+
+class ApiLimitsTest {
+    private static final ApiLimits.Rate DEFAULT_RATE = ApiLimits.DEFAULT.rate();
+
+    @Test
+    void rejectsVmsBeyondLimit() {
+        try (var node = new TestNode(TestNode.LIMITS.withMaxVmsAndRate(2, DEFAULT_RATE))) {
+            assertThat(node.createVm("web").status()).isEqualTo(201);
+
+            var twoSpecs = "[%s, %s]".formatted(TestNode.spec("db"), TestNode.spec("mail"));
+            assertProblem(
+                    node.send("POST", "/api/v1/vms", "application/json", twoSpecs),
+                    409,
+                    "too-many-vms",
+                    "2 VMs",
+                    "already has 1");
+            assertThat(node.createVm("db").status()).isEqualTo(201);
+            assertProblem(node.createVm("mail"), 409, "too-many-vms", "already has 2");
+            assertThat(node.cluster.vms()).hasSize(2);
+        }
+    }
+
+    @Test
+    void existingVmDoesNotCountTwiceTowardLimit() {
+        try (var node = new TestNode(TestNode.LIMITS.withMaxVmsAndRate(1, DEFAULT_RATE))) {
+            node.createVm("web");
+
+            var response =
+                    node.send(
+                            "POST",
+                            "/api/v1/vms?ifMissing=true",
+                            "application/json",
+                            TestNode.spec("web"));
+
+            assertThat(response.status()).isEqualTo(200);
+        }
+    }
+
+    @Test
+    void throttlesReadsButNotHealthChecksOrCommands() {
+        // None comes back while the test runs.
+        try (var node = new TestNode(TestNode.LIMITS.withMaxVmsAndRate(10, new ApiLimits.Rate(0, 2)))) {
+            assertThat(node.get("/api/v1/vms").status()).isEqualTo(200);
+            assertThat(node.get("/api/v1/vms").status()).isEqualTo(200);
+
+            var throttledResponse = node.get("/api/v1/vms");
+
+            assertProblem(throttledResponse, 429, "too-many-requests", "Nothing was changed");
+            assertThat(throttledResponse.raw().headers().firstValue("Retry-After")).contains("1");
+            assertThat(node.get("/api/v1/health/live").status()).isEqualTo(200);
+            assertThat(node.send("POST", "/api/v1/vms/none/start", "", "").status())
+                    .as("an order is always taken")
+                    .isEqualTo(404);
+        }
+    }
+
+    @Test
+    void healthIsAnsweredWhileAHandlerComputes() {
+        try (var node = new TestNode()) {
+            // Loads the classes first, so that other tests' handlers are held up only briefly.
+            node.get("/api/v1/health/ready");
+            var status =
+                    Handlers.start(() -> {
+                        var answer =
+                                CompletableFuture.supplyAsync(
+                                        () -> node.get("/api/v1/health/ready"),
+                                        Thread.ofPlatform()::start);
+                        while (!answer.isDone()) {
+                            Thread.onSpinWait();
+                        }
+                        return answer.join().status();
+                    });
+            assertThat(status.join()).isEqualTo(200);
+        }
+    }
+
+    @Test
+    void refillsPermitsOverTime() {
+        var nowNanos = new AtomicLong();
+        var limiter = new RequestRateLimiter(new ApiLimits.Rate(10, 2), nowNanos::get);
+        assertThat(limiter.tryAcquire()).isTrue();
+        assertThat(limiter.tryAcquire()).isTrue();
+        assertThat(limiter.tryAcquire()).isFalse();
+
+        nowNanos.addAndGet(Duration.ofMillis(100).toNanos());
+        assertThat(limiter.tryAcquire()).isTrue();
+        assertThat(limiter.tryAcquire()).isFalse();
+
+        // Not more than at once, however long nobody asked.
+        nowNanos.addAndGet(Duration.ofHours(1).toNanos());
+        assertThat(limiter.tryAcquire()).isTrue();
+        assertThat(limiter.tryAcquire()).isTrue();
+        assertThat(limiter.tryAcquire()).isFalse();
+    }
+}

@@ -1,0 +1,937 @@
+package dev.belay.http;
+
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
+import dev.belay.admin.NodeInfo;
+import dev.belay.admin.Readiness;
+import dev.belay.admin.ServerQueries;
+import dev.belay.cluster.BackupHistory;
+import dev.belay.cluster.BuildVersion;
+import dev.belay.cluster.ClusterVersion;
+import dev.belay.cluster.DurationHistogram;
+import dev.belay.cluster.JournalFeed;
+import dev.belay.cluster.NodeReport;
+import dev.belay.cluster.Singletons;
+import dev.belay.decision.Component;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.Evidence;
+import dev.belay.decision.FencingProof;
+import dev.belay.decision.QemuInfo;
+import dev.belay.decision.Singleton;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.access.AccessInput;
+import dev.belay.decision.access.Accounts;
+import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.backup.BackupParameters;
+import dev.belay.decision.backup.BackupPlans;
+import dev.belay.decision.cluster.ClusterInput;
+import dev.belay.decision.cluster.ClusterStateMachine;
+import dev.belay.decision.cluster.ClusterState;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.cluster.ProgressEstimates;
+import dev.belay.decision.cluster.TransferProgress;
+import dev.belay.decision.drill.Drill;
+import dev.belay.decision.drill.plan.DrillPlanInput;
+import dev.belay.decision.image.ImageInput;
+import dev.belay.decision.membership.MemberList;
+import dev.belay.decision.membership.MembershipEvent;
+import dev.belay.decision.membership.MembershipInput;
+import dev.belay.decision.membership.MembershipStateMachine;
+import dev.belay.decision.server.FailureHistory;
+import dev.belay.decision.server.ServerEvent;
+import dev.belay.decision.server.ServerEventApplier;
+import dev.belay.decision.server.ServerInput;
+import dev.belay.decision.server.ServerStateMachine;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.status.Concern;
+import dev.belay.decision.status.FailureForecaster;
+import dev.belay.decision.vm.life.VmDecisionContext;
+import dev.belay.decision.vm.life.VmStateMachine;
+import dev.belay.decision.vm.state.VmEventHandler;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.entity.Reply;
+import dev.belay.feature.access.AccessControl;
+import dev.belay.feature.access.AccessFeature;
+import dev.belay.feature.access.AccountStore;
+import dev.belay.feature.access.TokenSessions;
+import dev.belay.feature.adoption.AdoptionFeature;
+import dev.belay.feature.alert.AlertFeature;
+import dev.belay.feature.alert.DeliveryResult;
+import dev.belay.feature.backup.BackupFeature;
+import dev.belay.feature.backup.SnapshotRecorder;
+import dev.belay.feature.drill.DrillFeature;
+import dev.belay.feature.drill.DrillService;
+import dev.belay.feature.encryption.EncryptionFeature;
+import dev.belay.feature.image.ImageFeature;
+import dev.belay.feature.image.ImageTransfer;
+import dev.belay.feature.importing.ImportFeature;
+import dev.belay.feature.membership.MembershipFeature;
+import dev.belay.feature.membership.MembershipResource;
+import dev.belay.feature.server.ServerFeature;
+import dev.belay.feature.status.ClusterObserver;
+import dev.belay.feature.status.MetricsResource;
+import dev.belay.feature.status.StatusFeature;
+import dev.belay.feature.upgrade.UpgradeService;
+import dev.belay.feature.upgrade.UpgradeFeature;
+import dev.belay.feature.upgrade.UpgradeStatus;
+import dev.belay.feature.vm.VmFeature;
+import dev.belay.foreign.disk.ImportStagingArea;
+import dev.belay.job.ProgressLine;
+import dev.belay.job.ProgressChannel;
+import dev.belay.model.BackupOptions;
+import dev.belay.model.ClusterImage;
+import dev.belay.model.Epoch;
+import dev.belay.model.ImageNames;
+import dev.belay.model.Incarnation;
+import dev.belay.model.PairAddress;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.replica.ConsoleLog;
+import dev.belay.replica.DiskFile;
+import dev.belay.replica.EligibilityReport;
+import dev.belay.replica.GuestEndpoint;
+import dev.belay.replica.LoadHistory;
+import dev.belay.replica.LockstepStatistics;
+import dev.belay.server.GuestStreams;
+import dev.belay.server.ServerQueryHandler;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.apache.pekko.http.javadsl.server.Route;
+import org.apache.pekko.stream.javadsl.Flow;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.apache.pekko.stream.javadsl.Source;
+import org.apache.pekko.util.ByteString;
+
+/**
+ * A cluster in a few maps: the real decisions, and servers that do at once what they are told, or
+ * nothing.
+ */
+public final class FakeCluster
+        implements ClusterReader, EntityRequests, ServerQueries, AccountStore, DrillService, UpgradeService {
+    /** Set this before the API is created. Empty: the node is a witness. */
+    public Optional<ImportStagingArea> staging = Optional.empty();
+
+    public Optional<ImageTransfer> imageTransfer = Optional.empty();
+    public volatile ServerQueryHandler.StorageStatusResponse storageStatus =
+            new ServerQueryHandler.StorageStatusResponse(false, Optional.empty());
+    public volatile boolean respondsToStorageQueries = true;
+    public final LoadHistory loadHistory = new LoadHistory();
+    private final TaskRegistry tasks = new TaskRegistry();
+
+    /** Gets the file of each image that is added. */
+    public volatile Consumer<String> onImageAdded = _ -> {};
+
+    public static final ServerName ALPHA = new ServerName("alpha");
+    public static final ServerName BETA = new ServerName("beta");
+    static final QemuInfo QEMU =
+            new QemuInfo("11.1.3", "pc-i440fx-11.1", "kvm", "default", Optional.empty());
+    public static final Instant START = Instant.parse("2026-11-01T12:00:00Z");
+
+    private final Map<String, VmState> vms = new TreeMap<>();
+    public final FakeFeed feed = new FakeFeed();
+    public final List<VmInput.Request> requests = new CopyOnWriteArrayList<>();
+    public volatile Map<ServerName, List<String>> eligibilityProblems =
+            Map.of(ALPHA, List.of(), BETA, List.of());
+
+    /** What each server finds in the files of disks; otherwise what their names tell. */
+    public volatile Map<ServerName, Map<String, String>> detectedFormats = Map.of();
+
+    /** The VM that is refused whatever is asked for. */
+    public volatile String rejectedVm = "";
+
+    public volatile List<String> eligibilityWarnings = List.of();
+    volatile Optional<RuntimeException> vmRequestFailure = Optional.empty();
+    public volatile boolean isUnresponsive;
+
+    /** So many requests are carried out, and their answers lost. */
+    public final AtomicInteger repliesToDrop = new AtomicInteger();
+
+    public volatile int version = ClusterVersion.FIRST;
+
+    /** Whether features of later versions are refused. */
+    public volatile boolean isUpdating;
+
+    public volatile boolean betaRunsOldRelease;
+    volatile boolean failsLookups;
+    public volatile boolean isPartitioned;
+    public volatile Readiness readiness = new Readiness(true, "", ALPHA, Optional.of("alpha"));
+    public volatile boolean executesActions = true;
+    public volatile List<ServerName> alphaUnreachablePeers = List.of();
+    public volatile boolean isAlphaReachable = true;
+    public volatile boolean isBetaReachable;
+    public volatile String betaStatus = "absent";
+
+    public volatile ProgressEstimates progressEstimates = ProgressEstimates.NONE;
+    public volatile Map<VmName, TransferProgress> vmTransfers = Map.of();
+
+    /** What every guest wrote. */
+    public volatile Optional<String> consoleOutput = Optional.empty();
+
+    public volatile Optional<Duration> clockLag = Optional.empty();
+
+    public volatile Optional<Duration> witnessClockOffset = Optional.empty();
+    public volatile Optional<Boolean> witnessApiUnauthenticated = Optional.empty();
+    volatile ClusterState clusterState = ClusterState.INITIAL;
+    private int staleReadsLeft;
+    private Optional<ServerState> staleAlpha = Optional.empty();
+    public volatile ServerState alpha =
+            new ServerState.Live(
+                    new ServerState.Server(
+                            ALPHA, new Incarnation(1), "boot", 1024, Optional.empty()),
+                    Map.of(
+                            new VmName("web"),
+                            new ServerState.Reservation(new dev.belay.model.Epoch(1), 128)),
+                    FailureHistory.NONE,
+                    Optional.empty(),
+                    Optional.empty(),
+                    Optional.of(QEMU),
+                    List.of());
+    private QemuInfo betaQemu = QEMU;
+    private Instant now = START;
+    public final BackupHistory backupHistory = new BackupHistory();
+    private final Singletons singletons = new Singletons();
+
+    /** Alpha is the first node of a cluster that was founded without a list. */
+    public void initMembership() {
+        var founder = new MemberList.Member(ALPHA, false, "10.0.0.11", "alpha");
+        singletons.apply(new MembershipEvent.ClusterFounded(START, founder));
+    }
+
+    @Override
+    public synchronized <I, S> CompletionStage<Reply<S>> request(
+            Singleton<I, ?, S> singleton, I input, Optional<RequestAudited> audit) {
+        if (input instanceof MembershipInput && !state(Singletons.MEMBERS).isFounded()) {
+            return CompletableFuture.completedFuture(
+                    new Reply.Refused<>(Reason.UNSUPPORTED, MembershipStateMachine.STATIC_MEMBERSHIP_MESSAGE));
+        }
+        if (input instanceof ImageInput) {
+            audit.ifPresent(auditEntries::add);
+        }
+        if (input instanceof ImageInput.RemoveImage) {
+            beforeImageRemoval.run();
+        }
+        boolean isAccessRequest = input instanceof AccessInput;
+        var time = isAccessRequest ? Instant.now() : input instanceof DrillPlanInput ? drillRequestTime : START;
+        var decision = singleton.rules().decide(singletons.state(singleton), time, input);
+        if (decision instanceof Rejected<?, ?>(var reason, var message)) {
+            return CompletableFuture.completedFuture(new Reply.Refused<>(reason, message));
+        }
+        if (decision instanceof Accepted<?, ?>(var events, _)) {
+            events.forEach(singletons::apply);
+            events.forEach(event ->
+                    backupHistory.apply(new JournalFeed.Entry(0, singleton.persistenceId(), 0, event)));
+            if (isAccessRequest) {
+                Stream.concat(audit.stream(), events.stream())
+                        .forEach(event -> feed.append(singleton.persistenceId(), event));
+            }
+        }
+        return CompletableFuture.completedFuture(new Reply.Done<>(singletons.state(singleton)));
+    }
+
+    @Override
+    @SuppressWarnings("unchecked")
+    public <S> S state(Singleton<?, ?, S> singleton) {
+        var stalePlans = backupPlansOverride.filter(_ -> singleton.equals(Singletons.BACKUPS));
+        return stalePlans.isPresent() ? (S) stalePlans.get() : singletons.state(singleton);
+    }
+
+    /** Who made the requests to VMs. */
+    public final List<RequestAudited> auditEntries = new CopyOnWriteArrayList<>();
+
+    @Override
+    public CompletionStage<Reply<Accounts>> request(AccessInput request, RequestAudited audit) {
+        return request(Singletons.ACCOUNTS, request, Optional.of(audit));
+    }
+
+    @Override
+    public Accounts accounts() {
+        return accountsOverride.orElse(state(Singletons.ACCOUNTS));
+    }
+
+    /** Set this before the API is created. */
+    public TokenSessions tokenSessions =
+            new TokenSessions(this, this, InstantSource.system(), Optional.empty());
+
+    @Override
+    public TokenSessions tokenSessions() {
+        return tokenSessions;
+    }
+
+    public volatile boolean accountsLoaded = true;
+
+    /** While this is present, the node knows these accounts instead of the stored ones. */
+    public volatile Optional<Accounts> accountsOverride = Optional.empty();
+
+    @Override
+    public boolean isLoaded() {
+        return accountsLoaded;
+    }
+
+    /** When somebody speaks of drills. */
+    public volatile Instant drillRequestTime = START;
+
+    /** What others do before the removal of an image is stored. */
+    public volatile Runnable beforeImageRemoval = () -> {};
+
+    /** What each server lacks of the images; both answer, and beta has none. */
+    public volatile Map<ServerName, Map<String, String>> imageStatusByServer =
+            Map.of(ALPHA, Map.of(), BETA, Map.of());
+
+    /** Makes one at once, whatever the file is. A name with "iso" is that of a medium. */
+    private CompletionStage<Reply<Source<ProgressLine, ?>>> addImage(
+            String name, String file, RequestAudited audit) {
+        onImageAdded.accept(file);
+        if (file.endsWith(".txt")) {
+            return CompletableFuture.completedFuture(
+                    Reply.conflict("The file %s is no image".formatted(file)));
+        }
+        var image = new ClusterImage(name, "5".repeat(64), name.contains("iso"), 1000, 64);
+        request(Singletons.IMAGES, new ImageInput.AddImage(image), Optional.of(audit));
+        imageStatusByServer = Map.of(ALPHA, Map.of(image.reference(), ""), BETA, Map.of());
+        var done = ProgressLine.succeeded(Map.of("server", "alpha", "name", name));
+        return CompletableFuture.completedFuture(new Reply.Done<>(Source.single(done)));
+    }
+
+    @Override
+    public synchronized CompletionStage<Reply<VmState>> request(
+            VmName vm, VmInput.Request request, RequestAudited audit) {
+        requests.add(request);
+        auditEntries.add(audit);
+        if (isUnresponsive) {
+            return new CompletableFuture<>();
+        }
+        if (vmRequestFailure.isPresent()) {
+            return CompletableFuture.failedFuture(vmRequestFailure.get());
+        }
+        if (vm.value().equals(rejectedVm)) {
+            return CompletableFuture.completedFuture(Reply.conflict("It is refused"));
+        }
+        var outcome = tell(vm, request);
+        return repliesToDrop.getAndUpdate(remaining -> Math.max(0, remaining - 1)) > 0
+                ? new CompletableFuture<>()
+                : CompletableFuture.completedFuture(outcome);
+    }
+
+    /** Lost so often that it is in quarantine. */
+    public void quarantineAlpha() {
+        alpha = ((ServerState.Live) alpha).with(new FailureHistory(3, List.of(1L, 2L, 3L), true));
+    }
+
+    /** Its uplink has no carrier, and nobody sees its memory. */
+    public void failAlphaUplink() {
+        alpha =
+                ServerEventApplier.apply(
+                        alpha,
+                        new ServerEvent.ComponentsChanged(
+                                START,
+                                List.of(
+                                        new Component(
+                                                Component.Kind.UPLINK,
+                                                "br0",
+                                                Component.Health.FAILED,
+                                                "eth0 has no carrier"),
+                                        new Component(
+                                                Component.Kind.MEMORY,
+                                                "",
+                                                Component.Health.UNKNOWN,
+                                                "no EDAC"))));
+    }
+
+    /** No VM that runs on alpha could go on there from then on. */
+    public void downgradeBetaQemu() {
+        betaQemu = new QemuInfo("11.1.2", "pc-i440fx-11.1", "kvm", "default", Optional.empty());
+    }
+
+    /** No VM has any memory there. */
+    public void clearAlphaReservations() {
+        var live = (ServerState.Live) alpha;
+        alpha = new ServerState.Live(live.server(), Map.of(), live.failures(), live.fencingSuspension());
+    }
+
+    /** So many looks at the servers show what was before the next request; then VMs follow it. */
+    public synchronized void serveStaleReads(int count) {
+        staleReadsLeft = count;
+        staleAlpha = Optional.of(alpha);
+    }
+
+    /** Lets time pass, decides and stores; what servers are told is carried out when they obey. */
+    public synchronized Reply<VmState> tell(VmName vm, VmInput input) {
+        now = now.plusMillis(100);
+        var decision = VmStateMachine.decide(state(vm), new VmDecisionContext(now, "gamma", view()), input);
+        return switch (decision) {
+            case Ignored<?, ?> _ -> new Reply.Done<>(state(vm));
+            case Rejected(var reason, var message) -> new Reply.Refused<>(reason, message);
+            case Accepted(var events, var actions) -> {
+                for (var event : events) {
+                    var previousState = state(vm);
+                    vms.put(vm.value(), VmEventHandler.apply(previousState, event));
+                    backupHistory.apply(new JournalFeed.Entry(0, "vm|" + vm, 0, event));
+                    backupHistory.apply(previousState, event, state(vm));
+                    feed.append("vm|" + vm, event);
+                }
+                if (executesActions) {
+                    actions.forEach(action -> execute(vm, action));
+                }
+                yield new Reply.Done<>(state(vm));
+            }
+        };
+    }
+
+    private void execute(VmName vm, VmAction action) {
+        switch (action) {
+            case VmAction.Reserve(var server, var epoch, _) ->
+                    tell(vm, new VmInput.Reserved(server, new Incarnation(1), epoch));
+            case VmAction.StartReplica(var runRight, _, _) ->
+                    tell(
+                            vm,
+                            new VmInput.ReplicaStarted(
+                                    runRight, "", List.of(new VmInput.Timing("QEMU started", 42))));
+            case VmAction.StopReplica(var runRight, _) ->
+                    tell(vm, new VmInput.ReplicaGone(runRight, VmInput.Cause.STOPPED, "as ordered"));
+            case VmAction.PrepareSecondary(var secondary, _, _, _, _) ->
+                    tell(
+                            vm,
+                            new VmInput.SecondaryReady(
+                                    secondary, new PairAddress("192.0.2.1", 1, 2, List.of())));
+            case VmAction.StartSync(var primary, var secondary, _) ->
+                    tell(vm, new VmInput.SyncCompleted(primary, secondary, List.of()));
+            case VmAction.AwaitSync(var secondary, var primary) ->
+                    tell(vm, new VmInput.SyncConfirmed(primary, secondary));
+            case VmAction.ForceCheckpoint(var primary, var secondary, var userRequested) ->
+                    tell(vm, new VmInput.HandOver(primary, secondary, userRequested));
+            case VmAction.GoSolo(var winner, var loser) ->
+                    tell(vm, new VmInput.SoloDone(winner, loser, List.of()));
+            case VmAction.BorrowDisks _,
+                    VmAction.SetIsos _,
+                    VmAction.GrowDisks _,
+                    VmAction.CheckDiskJob _,
+                    VmAction.Release _,
+                    VmAction.CheckIncarnation _,
+                    VmAction.CheckRunning _,
+                    VmAction.CheckGuestHealth _,
+                    VmAction.CheckRunningInLockstep _,
+                    VmAction.ScheduleVouchExpiry _,
+                    VmAction.ScheduleBackOffEnd _,
+                    VmAction.SchedulePriorityTimeout _,
+                    VmAction.ScheduleSyncTimeout _,
+                    VmAction.ScheduleHandOver _,
+                    VmAction.ScheduleStabilized _ -> {}
+        }
+    }
+
+    /** A whole failover away from server alpha. */
+    public void failOverFromAlpha(VmName vm) {
+        var incarnation = new Incarnation(1);
+        var evidence = new Evidence(START, "beta", "no heartbeat from alpha");
+        tell(vm, new VmInput.ServerLost(ALPHA, incarnation, List.of(evidence)));
+        tell(vm, new VmInput.FenceProved(ALPHA, incarnation, new FencingProof(FencingProof.Kind.LEASE, "", START)));
+    }
+
+    synchronized VmState state(VmName vm) {
+        return vms.getOrDefault(vm.value(), VmEventHandler.INITIAL_STATE);
+    }
+
+    /** What every guest sends and shows; empty: none can be reached. */
+    public volatile Optional<String> guestOutput = Optional.empty();
+
+    /** What people typed. */
+    public final List<String> guestInput = new CopyOnWriteArrayList<>();
+
+    private CompletionStage<Reply<GuestStreams>> open(GuestEndpoint endpoint) {
+        return CompletableFuture.completedFuture(
+                guestOutput.<Reply<GuestStreams>>map(output ->
+                                new Reply.Done<>(
+                                        new GuestStreams(
+                                                Source.single(ByteString.fromString(output))
+                                                        .concat(
+                                                                endpoint == GuestEndpoint.PICTURE
+                                                                        ? Source.empty()
+                                                                        : Source.never()),
+                                                Flow.of(ByteString.class)
+                                                        .to(
+                                                                Sink.foreach(bytes ->
+                                                                        guestInput.add(
+                                                                                bytes
+                                                                                        .utf8String()))))))
+                        .orElseGet(() -> Reply.conflict("It has no " + endpoint.displayName())));
+    }
+
+    /** On alpha; beta does not answer. */
+    public final List<DiskFile> diskFiles = new CopyOnWriteArrayList<>();
+
+    /** What becomes of a test. */
+    public volatile List<DeliveryResult> testAlertResults = List.of();
+
+    private volatile String alphaStatus = "up";
+    private volatile Optional<Drill> drill = Optional.empty();
+
+    /** Alpha is missed at once, and back when somebody has looked twice. */
+    @Override
+    public synchronized CompletionStage<Reply<Drill>> beginDrill(
+            ServerName server, boolean allowPowerOff) {
+        var snapshot = ClusterObserver.observe(this);
+        var node =
+                snapshot.nodes().stream()
+                        .filter(candidate -> candidate.name().equals(server))
+                        .findFirst()
+                        .orElseThrow();
+        var forecast = FailureForecaster.forecast(node, snapshot, START);
+        var refusal = Drill.refusalReason(node, snapshot, forecast);
+        if (refusal.isPresent()) {
+            return CompletableFuture.completedFuture(Reply.conflict(refusal.get()));
+        }
+        var newDrill = Drill.start(forecast, snapshot.vms(), START);
+        drill = Optional.of(newDrill);
+        alphaStatus = "fenced";
+        List.copyOf(vms.keySet()).forEach(vm -> failOverFromAlpha(new VmName(vm)));
+        return CompletableFuture.completedFuture(new Reply.Done<>(newDrill));
+    }
+
+    @Override
+    public synchronized Optional<Drill> lastDrill(ServerName server) {
+        boolean wasDetected = drill.filter(Drill::wasIsolationDetected).isPresent();
+        if (wasDetected) {
+            alphaStatus = "up";
+        }
+        var snapshot = ClusterObserver.observe(this);
+        drill = drill.map(currentDrill -> currentDrill.update(snapshot, wasDetected, false));
+        return drill;
+    }
+
+    /** Where the last backup went. */
+    public volatile Optional<BackupParameters> lastBackup = Optional.empty();
+
+    /** While this is present the node has read no further, whatever the journal stores. */
+    public volatile Optional<BackupPlans> backupPlansOverride = Optional.empty();
+
+    public CompletionStage<Reply<Source<ProgressLine, ?>>> backUp(
+            VmState.Present vm, BackupParameters parameters, BackupOptions options) {
+        lastBackup = Optional.of(parameters);
+        return open(GuestEndpoint.PICTURE).thenApply(opened -> opened.map(ProgressChannel::decode));
+    }
+
+    private static Map<String, String> formatsFromFileNames(VmSpec spec) {
+        var formatsByDisk = new HashMap<String, String>();
+        for (var disk : spec.disks()) {
+            disk.path()
+                    .ifPresent(
+                            path -> formatsByDisk.put(disk.name(), ImageNames.format(path).orElse("raw")));
+        }
+        return formatsByDisk;
+    }
+
+    @Override
+    public synchronized CompletionStage<VmLookup> lookUp(VmName vm) {
+        if (failsLookups) {
+            throw new IllegalStateException("secret innards");
+        }
+        return isUnresponsive
+                ? new CompletableFuture<>()
+                : CompletableFuture.completedFuture(new VmLookup(state(vm), !isPartitioned));
+    }
+
+    @Override
+    public synchronized List<Present> vms() {
+        return vms.values().stream()
+                .flatMap(state ->
+                        state instanceof Present present
+                                ? java.util.stream.Stream.of(present)
+                                : java.util.stream.Stream.empty())
+                .toList();
+    }
+
+    @Override
+    public synchronized CompletionStage<Reply<NodeInfo>> request(
+            ServerName server, ServerInput.Request request, RequestAudited audit) {
+        if (isUnresponsive) {
+            return new CompletableFuture<>();
+        }
+        var previousState = server.equals(ALPHA) ? alpha : ServerEventApplier.INITIAL_STATE;
+        return CompletableFuture.completedFuture(
+                switch (ServerStateMachine.decide(server, previousState, now, request)) {
+                    case Ignored<?, ?> _ -> new Reply.Done<>(node(server));
+                    case Rejected(var reason, var message) -> new Reply.Refused<>(reason, message);
+                    case Accepted(var events, _) -> {
+                        for (var event : events) {
+                            alpha = ServerEventApplier.apply(alpha, event);
+                        }
+                        yield new Reply.Done<>(node(server));
+                    }
+                });
+    }
+
+    @Override
+    public synchronized CompletionStage<Reply<ClusterState>> request(
+            ClusterInput.Request request, RequestAudited audit) {
+        if (isUnresponsive) {
+            return new CompletableFuture<>();
+        }
+        return CompletableFuture.completedFuture(
+                switch (ClusterStateMachine.decide(clusterState, now, request)) {
+                    case Ignored<?, ?> _ -> new Reply.Done<>(clusterState);
+                    case Rejected(var reason, var message) -> new Reply.Refused<>(reason, message);
+                    case Accepted(var events, _) -> {
+                        for (var event : events) {
+                            clusterState = ClusterStateMachine.apply(clusterState, event);
+                            feed.append("cluster|cluster", event);
+                        }
+                        yield new Reply.Done<>(clusterState);
+                    }
+                });
+    }
+
+    /** The one that answers has its data. */
+    private CompletionStage<Reply<NodeInfo>> readmit(ServerName name) {
+        var node = node(name);
+        return CompletableFuture.completedFuture(
+                node.reachable()
+                        ? new Reply.Refused<>(
+                                dev.belay.decision.Decision.Reason.CONFLICT, name + " lost nothing")
+                        : new Reply.Done<>(node));
+    }
+
+    private static LockstepStatistics lockstepStatistics(VmName vm) {
+        return new LockstepStatistics(
+                vm,
+                120,
+                7,
+                2400,
+                Optional.of(48_000_000L),
+                2.5,
+                20,
+                45,
+                Optional.empty(),
+                400,
+                100);
+    }
+
+    private Optional<DurationHistogram.Snapshot> leaseRenewals() {
+        var histogram = new DurationHistogram();
+        histogram.add(Duration.ofMillis(4));
+        histogram.add(Duration.ofMillis(7));
+        return Optional.of(histogram.snapshot());
+    }
+
+    @Override
+    public UpgradeStatus versions() {
+        boolean isNewest = version == ClusterVersion.NEWEST;
+        return new UpgradeStatus(
+                version,
+                isNewest ? Optional.empty() : Optional.of(version + 1),
+                isNewest || betaRunsOldRelease ? Optional.empty() : Optional.of(START),
+                Duration.ofMinutes(10),
+                List.of(
+                        new UpgradeStatus.Node(ALPHA, Optional.of(new BuildVersion("0.3", 2))),
+                        new UpgradeStatus.Node(
+                                BETA, Optional.of(BuildVersion.parse(betaRunsOldRelease ? "0.0.0" : "2-0_3"))),
+                        new UpgradeStatus.Node(new ServerName("witness"), Optional.empty())));
+    }
+
+    @Override
+    public CompletionStage<Reply<UpgradeStatus>> finishUpgrade() {
+        if (betaRunsOldRelease) {
+            return CompletableFuture.completedFuture(Reply.conflict("beta has an older one"));
+        }
+        version = ClusterVersion.NEWEST;
+        return CompletableFuture.completedFuture(new Reply.Done<>(versions()));
+    }
+
+    @Override
+    public ClusterState cluster() {
+        return clusterState;
+    }
+
+    private NodeInfo node(ServerName name) {
+        return nodes(alpha).stream()
+                .filter(node -> node.name().equals(name))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    @Override
+    public synchronized List<NodeInfo> nodes() {
+        if (staleReadsLeft == 0) {
+            return nodes(alpha);
+        }
+        var staleNodes = nodes(staleAlpha.orElse(alpha));
+        staleReadsLeft--;
+        if (staleReadsLeft == 0) {
+            List.copyOf(vms.keySet()).forEach(vm -> tell(new VmName(vm), new VmInput.Tick()));
+        }
+        return staleNodes;
+    }
+
+    private List<NodeInfo> nodes(ServerState alphaServer) {
+        return List.of(
+                new NodeInfo(
+                        new ServerName("gamma"),
+                        "witness",
+                        "127.0.0.1:7352",
+                        "http://127.0.0.1:7352",
+                        true,
+                        true,
+                        "up",
+                        Optional.empty(),
+                        List.of(),
+                        witnessClockOffset,
+                        witnessApiUnauthenticated,
+                        List.of(),
+                        Optional.empty()),
+                new NodeInfo(
+                        ALPHA,
+                        "server",
+                        "127.0.0.1:7350",
+                        "http://127.0.0.1:7350",
+                        true,
+                        isAlphaReachable,
+                        alphaStatus,
+                        Optional.of(alphaServer),
+                        List.of(new VmName("web")),
+                        Optional.empty(),
+                        Optional.of(false),
+                        alphaUnreachablePeers,
+                        Optional.empty()),
+                new NodeInfo(
+                        BETA,
+                        "server",
+                        "127.0.0.1:7351",
+                        "http://127.0.0.1:7351",
+                        true,
+                        isBetaReachable,
+                        betaStatus,
+                        Optional.empty(),
+                        List.of(),
+                        Optional.empty(),
+                        Optional.empty(),
+                        List.of(),
+                        Optional.empty()));
+    }
+
+    @Override
+    public ClusterView view() {
+        var incarnation = new Incarnation(1);
+        boolean isAlphaUp = alphaStatus.equals("up");
+        return new ClusterView(
+                List.of(
+                        new ServerView(
+                                ALPHA,
+                                incarnation,
+                                isAlphaUp,
+                                isAlphaUp,
+                                false,
+                                false,
+                                false,
+                                alpha instanceof ServerState.Live live ? live.freeMiB() : 0,
+                                1024,
+                                alpha instanceof ServerState.Registered registered
+                                        ? registered.maintenance()
+                                        : Optional.empty(),
+                                Optional.of(QEMU)),
+                        new ServerView(
+                                BETA,
+                                incarnation,
+                                true,
+                                true,
+                                false,
+                                false,
+                                false,
+                                512,
+                                512,
+                                Optional.empty(),
+                                Optional.of(betaQemu))),
+                clusterState.disarmPeriod(),
+                List.of());
+    }
+
+    @Override
+    public boolean isCurrent() {
+        return !isPartitioned;
+    }
+
+    @Override
+    public long changeCount() {
+        return feed.newestOffset();
+    }
+
+    @Override
+    public Readiness readiness() {
+        return readiness;
+    }
+
+    /** A journal in a list. */
+    public static final class FakeFeed implements JournalFeed {
+        private final List<Entry> entries = new ArrayList<>();
+        public final List<Runnable> listeners = new CopyOnWriteArrayList<>();
+
+        public void append(String persistenceId, Object event) {
+            synchronized (this) {
+                entries.add(
+                        new Entry(entries.size() + 1, persistenceId, entries.size() + 1, event));
+            }
+            listeners.forEach(Runnable::run);
+        }
+
+        @Override
+        public synchronized CompletionStage<List<Entry>> read(long from, int max) {
+            return CompletableFuture.completedFuture(
+                    List.copyOf(
+                            entries.stream().filter(e -> e.offset() >= from).limit(max).toList()));
+        }
+
+        @Override
+        public synchronized long newestOffset() {
+            return entries.size();
+        }
+
+        @Override
+        public Runnable onAppend(Runnable listener) {
+            listeners.add(listener);
+            return () -> listeners.remove(listener);
+        }
+    }
+
+    public final Map<ServerName, NodeReport> reports = new ConcurrentHashMap<>();
+
+    @Override
+    public Optional<NodeReport> report(ServerName node) {
+        return Optional.ofNullable(reports.get(node));
+    }
+
+    @Override
+    public List<Concern> notices() {
+        return List.of();
+    }
+
+    @Override
+    public int version() {
+        return version;
+    }
+
+    @Override
+    public Optional<String> versionRefusal(int requiredVersion) {
+        return Optional.of("beta has an older release").filter(_ -> isUpdating && requiredVersion > version);
+    }
+
+    public ApiContext context(ApiLimits limits, Endpoint endpoint) {
+        return new ApiContext(this, this, this, limits, endpoint, tasks);
+    }
+
+    public MembershipResource membershipResource() {
+        return new MembershipResource(
+                context(
+                        ApiLimits.DEFAULT,
+                        new Endpoint("127.0.0.1", 0, new SharedTokenAuth(Optional.empty()), Optional.empty())),
+                membershipContext());
+    }
+
+    private MembershipResource.MembershipContext membershipContext() {
+        return new MembershipResource.MembershipContext(
+                true,
+                node -> node.equals(ALPHA) ? Optional.of("alpha may run VMs") : Optional.empty());
+    }
+
+    /** The real handlers of all features, in front of this cluster. */
+    public Route api(ApiLimits limits, Endpoint endpoint) {
+        var api = context(limits, endpoint);
+        var localMetrics =
+                new MetricsResource.LocalMetrics(
+                        () -> List.of(lockstepStatistics(new VmName("web"))),
+                        this::leaseRenewals,
+                        () -> DurationHistogram.Snapshot.EMPTY,
+                        loadHistory::latest);
+        var resources =
+                Stream.of(
+                        VmFeature.resources(api),
+                        ServerFeature.resources(api, this::readmit),
+                        StatusFeature.resources(api, feed, localMetrics),
+                        AccessFeature.resources(api, this),
+                        BackupFeature.resources(
+                                api,
+                                this::backUp,
+                                backupHistory,
+                                new SnapshotRecorder(this, this, backupHistory.owners(), ALPHA)),
+                        DrillFeature.resources(api, this),
+                        EncryptionFeature.resources(api),
+                        UpgradeFeature.resources(api, this, () -> Optional.of("a")),
+                        ImageFeature.resources(api, this::addImage, imageTransfer),
+                        ImportFeature.resources(api, staging),
+                        AdoptionFeature.resources(api, staging),
+                        MembershipFeature.resources(api, membershipContext()),
+                        AlertFeature.resources(() -> testAlertResults));
+        return HttpApi.create(
+                resources.flatMap(List::stream).toList(), new AccessControl(api, this));
+    }
+
+    @Override
+    public List<ServerName> reachableServers() {
+        return List.copyOf(eligibilityProblems.keySet());
+    }
+
+    /** Only alpha answers questions about disks. The answer is returned, so it needs no address. */
+    @Override
+    @SuppressWarnings({"unchecked", "NullAway"})
+    public <A> CompletionStage<A> ask(ServerName server, Query<A> query, Duration timeout) {
+        boolean isAlpha = server.equals(ALPHA);
+        Object reply =
+                switch (query.apply(null)) {
+                    case ServerQueryHandler.CheckEligibility(var spec, _) ->
+                            new EligibilityReport(
+                                    eligibilityProblems.get(server),
+                                    eligibilityWarnings,
+                                    detectedFormats.getOrDefault(server, formatsFromFileNames(spec)));
+                    case ServerQueryHandler.ListDisks _ when isAlpha ->
+                            new ServerQueryHandler.DisksListed(List.copyOf(diskFiles));
+                    case ServerQueryHandler.RemoveDisk(var file, _) ->
+                            new ServerQueryHandler.RemovalResult(
+                                    diskFiles.remove(file)
+                                            ? Optional.empty()
+                                            : Optional.of("it is in use"));
+                    case ServerQueryHandler.GetLockstepStatistics(var vm, _) ->
+                            new ServerQueryHandler.LockstepStatisticsResponse(Optional.of(lockstepStatistics(vm)));
+                    case ServerQueryHandler.GetLoad(var vm, var day, _) when isAlpha ->
+                            new ServerQueryHandler.LoadResponse(loadHistory.samples(vm, day));
+                    case ServerQueryHandler.GetStorageStatus _ when respondsToStorageQueries -> storageStatus;
+                    case ServerQueryHandler.GetClockLag _ -> new ServerQueryHandler.ClockLagResponse(clockLag);
+                    case ServerQueryHandler.ListTransfers _ -> new ServerQueryHandler.TransfersListed(vmTransfers);
+                    case ServerQueryHandler.GetProgressEstimates _ -> new ServerQueryHandler.ProgressEstimatesResponse(progressEstimates);
+                    case ServerQueryHandler.ReadConsole _ when isAlpha ->
+                            new ServerQueryHandler.ConsoleRead(
+                                    consoleOutput.map(text -> new ConsoleLog(new Epoch(1), text)));
+                    case ServerQueryHandler.ListImages _ when imageStatusByServer.containsKey(server) ->
+                            new ServerQueryHandler.ImagesListed(imageStatusByServer.get(server));
+                    default -> null;
+                };
+        return reply == null
+                ? CompletableFuture.failedFuture(new TimeoutException())
+                : CompletableFuture.completedFuture((A) reply);
+    }
+
+    @Override
+    @SuppressWarnings("NullAway")
+    public CompletionStage<Reply<GuestStreams>> open(
+            ServerName server, Query<ServerQueryHandler.ChannelOpened> query) {
+        return open(((ServerQueryHandler.OpenGuestEndpoint) query.apply(null)).endpoint());
+    }
+}

@@ -1,0 +1,38 @@
+package dev.belay.node;
+
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.belay.config.NodeStartupException;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.util.concurrent.ThreadLocalRandom;
+import org.junit.jupiter.api.Test;
+
+class BindCheckTest {
+    private static final String PORT_SETTING = "belay.http.port";
+
+    @Test
+    void suggestsSsCommandWhenPortIsInUse() throws IOException {
+        // Nobody else takes the port as soon as it is free: others here use 127.0.0.1, and the
+        // kernel gives whoever wants any port only higher ones.
+        var address = "127.31.7.5";
+        int port = ThreadLocalRandom.current().nextInt(15_000, 32_000);
+        try (var _ = new ServerSocket(port, 1, InetAddress.ofLiteral(address))) {
+            assertThatThrownBy(() -> BindCheck.requireBindable(address, port, PORT_SETTING))
+                    .isInstanceOf(NodeStartupException.class)
+                    .hasMessageContainingAll(address + ":" + port, PORT_SETTING, "ss -ltnp");
+        }
+        assertThatCode(() -> BindCheck.requireBindable(address, port, PORT_SETTING))
+                .doesNotThrowAnyException();
+    }
+
+    /** Of a block that is for documentation. */
+    @Test
+    void rejectsAddressThatIsNotLocal() {
+        assertThatThrownBy(() -> BindCheck.requireBindable("192.0.2.77", 7350, PORT_SETTING))
+                .isInstanceOf(NodeStartupException.class)
+                .hasMessageContainingAll("192.0.2.77", "No local NIC");
+    }
+}

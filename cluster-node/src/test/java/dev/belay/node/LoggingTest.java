@@ -1,0 +1,77 @@
+package dev.belay.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
+
+import ch.qos.logback.classic.spi.LoggingEvent;
+import ch.qos.logback.core.spi.FilterReply;
+import java.io.ByteArrayOutputStream;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
+import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
+
+class LoggingTest {
+    private static final String MESSAGE = "said while nobody reads";
+
+    /** As when the disk with the log stands still. */
+    @Test
+    void loggingDoesNotBlockWhenOutputIsStalled() {
+        var unblocked = new CountDownLatch(1);
+        var log = new ByteArrayOutputStream();
+        var originalOut = System.out;
+        System.setOut(new PrintStream(new BlockingOutputStream(unblocked, log), true, StandardCharsets.UTF_8));
+        try {
+            assertTimeoutPreemptively(Duration.ofSeconds(30), LoggingTest::floodLog);
+            assertThat(log.size()).isZero();
+
+            unblocked.countDown();
+            await().atMost(Duration.ofSeconds(30))
+                    .until(() -> log.toString(StandardCharsets.UTF_8).contains(MESSAGE + " 99"));
+        } finally {
+            unblocked.countDown();
+            System.setOut(originalOut);
+        }
+    }
+
+    @Test
+    void filtersOnlyExpectedSeedNodeWarnings() {
+        var event = new LoggingEvent();
+        event.setMessage("Cluster Node [a] - Couldn't join seed nodes after [2] attempts");
+        assertThat(new SeedNodeLogFilter().decide(event)).isEqualTo(FilterReply.DENY);
+        var otherEvent = new LoggingEvent();
+        otherEvent.setMessage("Cluster Node [a] - Couldn't establish a connection");
+        assertThat(new SeedNodeLogFilter().decide(otherEvent)).isEqualTo(FilterReply.NEUTRAL);
+    }
+
+    /** More than is kept, and warnings: anything less is left out before the queue is full. */
+    private static void floodLog() {
+        for (int i = 0; i < 5000; i++) {
+            LoggerFactory.getLogger(LoggingTest.class).warn("{} {}", MESSAGE, i);
+        }
+    }
+
+    private static final class BlockingOutputStream extends OutputStream {
+        private final CountDownLatch unblocked;
+        private final OutputStream delegate;
+
+        BlockingOutputStream(CountDownLatch unblocked, OutputStream delegate) {
+            this.unblocked = unblocked;
+            this.delegate = delegate;
+        }
+
+        @Override
+        public void write(int octet) throws java.io.IOException {
+            try {
+                unblocked.await();
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+            delegate.write(octet);
+        }
+    }
+}

@@ -1,0 +1,81 @@
+package dev.belay.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmEventHandler;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.DesiredState;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.os.PeriodicTask;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Test;
+
+class VmEntityActivatorTest {
+    private static final VmName MEDIUM_PRIORITY_VM = new VmName("here");
+    private static final VmName LOW_PRIORITY_VM = new VmName("dull");
+    private static final VmName HIGH_PRIORITY_VM = new VmName("vital");
+
+    private final Set<VmName> activeEntities = ConcurrentHashMap.newKeySet();
+    private final List<VmName> activations = new CopyOnWriteArrayList<>();
+    private volatile boolean isLeader = true;
+
+    private static Present createdVm(VmName name, int priority) {
+        var spec = VmSpec.of(name, 256).withPriority(priority);
+        return (Present)
+                VmEventHandler.apply(
+                        VmEventHandler.INITIAL_STATE, new VmEvent.VmCreated(Instant.now(), spec, DesiredState.RUNNING));
+    }
+
+    private PeriodicTask activatorTask() {
+        var vms = List.of(createdVm(MEDIUM_PRIORITY_VM, 5), createdVm(LOW_PRIORITY_VM, 1), createdVm(HIGH_PRIORITY_VM, 9));
+        var activator =
+                new VmEntityActivator(
+                        () -> isLeader,
+                        () -> vms,
+                        activeEntities::contains,
+                        vm -> {
+                            activations.add(vm);
+                            activeEntities.add(vm);
+                        });
+        return new PeriodicTask("decider-watch", "start VM coordinators", activator::activateEntities);
+    }
+
+    @Test
+    void activatesMissingEntitiesInPriorityOrder() {
+        activeEntities.add(MEDIUM_PRIORITY_VM);
+        try (var task = activatorTask()) {
+            task.start();
+
+            await().atMost(Duration.ofSeconds(60)).until(() -> activeEntities.contains(LOW_PRIORITY_VM));
+            assertThat(activations).containsExactly(HIGH_PRIORITY_VM, LOW_PRIORITY_VM);
+
+            // Its node has ended.
+            activeEntities.remove(HIGH_PRIORITY_VM);
+            await().atMost(Duration.ofSeconds(60)).until(() -> activations.size() == 3);
+            assertThat(activations).endsWith(HIGH_PRIORITY_VM);
+        }
+    }
+
+    @Test
+    void activatesEntitiesOnlyOnJournalLeader() {
+        isLeader = false;
+        try (var task = activatorTask()) {
+            task.start();
+            await().atMost(Duration.ofSeconds(60))
+                    .during(java.time.Duration.ofMillis(1500))
+                    .until(activations::isEmpty);
+
+            isLeader = true;
+
+            await().atMost(Duration.ofSeconds(60)).until(() -> activations.size() == 3);
+        }
+    }
+}

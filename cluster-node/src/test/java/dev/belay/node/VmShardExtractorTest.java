@@ -1,0 +1,63 @@
+package dev.belay.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.cluster.ClusterModel;
+import dev.belay.cluster.DisarmCountdown;
+import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.NodeDirectory.Node;
+import dev.belay.cluster.NodeDirectory.Role;
+import dev.belay.model.ServerName;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+class VmShardExtractorTest {
+    private static final int VM_COUNT = 5000;
+
+    private static Node node(String name, Role role, boolean voter) {
+        return new Node(new ServerName(name), role, "10.0.0.1", 7355, voter, "");
+    }
+
+    private static long shardCount(Node thirdNode) {
+        return shardCount(thirdNode, false);
+    }
+
+    private static long shardCount(Node thirdNode, boolean hasDynamicMembership) {
+        var nodeDirectory =
+                new NodeDirectory(
+                        new ServerName("alpha"),
+                        List.of(
+                                node("alpha", Role.SERVER, true),
+                                node("beta", Role.SERVER, true),
+                                thirdNode));
+        var extractor =
+                new VmShardExtractor(
+                        nodeDirectory,
+                        new ClusterModel(new DeferredJournalFeed(), new DisarmCountdown()),
+                        hasDynamicMembership);
+        return IntStream.range(0, VM_COUNT)
+                .mapToObj(i -> extractor.shardId("vm-" + i))
+                .collect(Collectors.toSet())
+                .size();
+    }
+
+    @Test
+    void usesFixedShardCountWhenStaticClusterHasWitness() {
+        assertThat(shardCount(node("witness", Role.WITNESS, true))).isEqualTo(10);
+    }
+
+    /** Its server must not decide about a VM, so each goes its own way (safety.md 25). */
+    @Test
+    void usesOneShardPerVmWhenClusterHasNoWitness() {
+        assertThat(shardCount(node("gamma", Role.SERVER, true))).isEqualTo(VM_COUNT);
+    }
+
+    /** A witness may come, and a VM must not get another group by that. */
+    @Test
+    void usesOneShardPerVmWhenMembershipIsDynamic() {
+        assertThat(shardCount(node("witness", Role.WITNESS, true), true)).isEqualTo(VM_COUNT);
+        assertThat(shardCount(node("gamma", Role.SERVER, true), true)).isEqualTo(VM_COUNT);
+    }
+}

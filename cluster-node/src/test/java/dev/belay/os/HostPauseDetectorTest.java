@@ -1,0 +1,38 @@
+package dev.belay.os;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.os.HostPauseDetector.ClockSample;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class HostPauseDetectorTest {
+    private static final long NANOS_PER_MILLI = 1_000_000;
+
+    @ParameterizedTest
+    @CsvSource({
+        // Two looks as ever: within a second, and over its end.
+        "0, 50, false",
+        "1, 50, false",
+        // This process had no processor for a while, but the machine ran on.
+        "8, 7500, false",
+        "3, 50, true",
+        "12, 50, true",
+        // The clock was set back.
+        "-3600, 50, false",
+    })
+    void detectsPauseWhenOnlyHardwareClockAdvances(long hardwareSeconds, long monotonicMillis, boolean wasPaused) {
+        var sample = new ClockSample(monotonicMillis * NANOS_PER_MILLI, 100 + hardwareSeconds, monotonicMillis * NANOS_PER_MILLI);
+        assertThat(new ClockSample(0, 100, 0).minPausedNanosUntil(sample) > 0).isEqualTo(wasPaused);
+    }
+
+    @Test
+    void delayBetweenClockReadsIsNotReportedAsPause() {
+        var lateSample = new ClockSample(50 * NANOS_PER_MILLI, 103, 3050 * NANOS_PER_MILLI);
+        assertThat(new ClockSample(0, 100, 0).minPausedNanosUntil(lateSample)).isNegative();
+        assertThat(lateSample.minPausedNanosUntil(new ClockSample(3100 * NANOS_PER_MILLI, 103, 3100 * NANOS_PER_MILLI))).isNegative();
+        var earlySample = new ClockSample(50 * NANOS_PER_MILLI, 100, 3050 * NANOS_PER_MILLI);
+        assertThat(earlySample.minPausedNanosUntil(new ClockSample(3100 * NANOS_PER_MILLI, 103, 3100 * NANOS_PER_MILLI))).isNegative();
+    }
+}

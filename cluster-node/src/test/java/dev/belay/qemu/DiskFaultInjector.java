@@ -1,0 +1,56 @@
+package dev.belay.qemu;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.qemu.pair.PairQmp;
+import dev.belay.qemu.qmp.QmpClient;
+
+/** Makes a disk fail, for whoever uses it through its storage daemon. */
+final class DiskFaultInjector {
+    private static final int EIO = 5;
+    private static final int SECTOR_BYTES = 512;
+
+    private DiskFaultInjector() {}
+
+    /** From here on all of it. */
+    static void failAll(PairQmp storageQmp, int diskIndex, String ioType) {
+        inject(storageQmp, diskIndex, rule(ioType));
+    }
+
+    /** From here on this sector alone cannot be read. */
+    static void failSectorReads(PairQmp storageQmp, int diskIndex, long sector) {
+        inject(storageQmp, diskIndex, rule("read").put("sector", sector));
+    }
+
+    private static ObjectNode rule(String ioType) {
+        return QmpClient.arguments().put("event", "none").put("iotype", ioType).put("errno", EIO);
+    }
+
+    private static void inject(PairQmp storageQmp, int diskIndex, ObjectNode rule) {
+        var blkdebugOptions =
+                QmpClient.arguments()
+                        .put("driver", "blkdebug")
+                        .put("node-name", "bad" + diskIndex)
+                        .put("image", "lock" + diskIndex);
+        blkdebugOptions.putArray("inject-error").add(rule);
+        storageQmp.run("blockdev-add", blkdebugOptions);
+        var reopenArgs = QmpClient.arguments();
+        reopenArgs.putArray("options")
+                .addObject()
+                .put("driver", "raw")
+                .put("node-name", "leg" + diskIndex)
+                .put("file", "bad" + diskIndex)
+                .put("discard", "unmap");
+        storageQmp.run("blockdev-reopen", reopenArgs);
+    }
+
+    /** Has a guest's QEMU read it, as for the guest; what came of that it prints. */
+    static void read(PairQmp guestQmp, int diskIndex, long sector) {
+        var command = "qemu-io vd%d \"read %d %d\"";
+        guestQmp.run(
+                "human-monitor-command",
+                QmpClient.arguments()
+                        .put(
+                                "command-line",
+                                command.formatted(diskIndex, sector * SECTOR_BYTES, SECTOR_BYTES)));
+    }
+}

@@ -1,0 +1,69 @@
+package dev.belay.qemu;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
+
+import dev.belay.os.Tool;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What people hear of a file that a node cannot read. */
+class FileAccessProblemTest {
+    @TempDir private Path directory;
+
+    private Path image;
+
+    @BeforeEach
+    void createImage() throws IOException {
+        image = Files.writeString(directory.resolve("web.qcow2"), "some");
+    }
+
+    private static String problem(Path file) {
+        return FileAccessProblem.of("The image", file).orElse("nothing");
+    }
+
+    @Test
+    void explainsWhyFileIsUnusable() throws IOException {
+        assertThat(problem(image)).isEqualTo("nothing");
+        assertThat(problem(directory)).contains("is a directory");
+        assertThat(problem(directory.resolve("db.qcow2")))
+                .endsWith("db.qcow2 does not exist on this server.");
+        assertThat(problem(Path.of(image + " ")))
+                .contains("web.qcow2 ' does not exist", "trailing space");
+        var link = Files.createSymbolicLink(directory.resolve("link"), Path.of("/srv/none"));
+        assertThat(problem(link)).contains("symlink to /srv/none");
+    }
+
+    /** Whoever opened a pipe would wait for ever; a disk is as good as a file. */
+    @Test
+    void rejectsSpecialFilesWithoutOpeningThem() {
+        var pipe = directory.resolve("pipe");
+        var result = Tool.run(Duration.ofSeconds(30), List.of("mkfifo", pipe.toString()));
+        assertThat(result.isSuccess()).as(result.errorMessage()).isTrue();
+
+        assertThat(problem(pipe)).contains("is a pipe");
+        assertThat(problem(Path.of("/dev/null"))).contains("special file");
+    }
+
+    /** A shell passes such a name for what a command writes. Here it is a file of the node. */
+    @Test
+    void rejectsPerProcessPaths() {
+        assertThat(problem(Path.of("/dev/fd/0"))).contains("per-process path");
+        assertThat(problem(Path.of("/proc/self/fd/0"))).contains("per-process path");
+    }
+
+    @Test
+    void suggestsChmodForUnreadableFile() throws IOException {
+        Files.setPosixFilePermissions(image, PosixFilePermissions.fromString("-w-------"));
+        assumeThat(Files.isReadable(image)).as("root reads everything").isFalse();
+
+        assertThat(problem(image)).contains("mode -w-------", "chmod a+r " + image);
+    }
+}

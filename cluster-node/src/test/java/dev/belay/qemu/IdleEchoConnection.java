@@ -1,0 +1,68 @@
+package dev.belay.qemu;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+
+/** One TCP connection that is silent until it is to say something, and counts with the guest. */
+final class IdleEchoConnection implements AutoCloseable {
+    private final Socket socket;
+    private final BufferedReader replies;
+    private int linesSent;
+
+    IdleEchoConnection(Socket socket, int timeoutMillis) throws IOException {
+        this.socket = socket;
+        socket.setSoTimeout(timeoutMillis);
+        socket.setTcpNoDelay(true);
+        replies =
+                new BufferedReader(
+                        new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII));
+    }
+
+    static IdleEchoConnection connect(String host, int port, int timeoutMillis) throws IOException {
+        var socket = new Socket();
+        socket.connect(new InetSocketAddress(host, port), timeoutMillis);
+        return new IdleEchoConnection(socket, timeoutMillis);
+    }
+
+    /** The other side's. */
+    int remotePort() {
+        return socket.getPort();
+    }
+
+    /** Whether it is one on which the guest counts: not its port 9. */
+    boolean hasNumberedReplies() {
+        return socket.getPort() != 9;
+    }
+
+    /** What the guest answers. */
+    String request(String line) throws IOException {
+        socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
+        return readLine();
+    }
+
+    String readLine() throws IOException {
+        var reply = replies.readLine();
+        if (reply == null) {
+            throw new IOException("the other side closed the connection");
+        }
+        return reply;
+    }
+
+    /** Fails unless the guest echoes the next line, and has counted every one before. */
+    void verifyEcho() throws IOException {
+        linesSent++;
+        var reply = request("line " + linesSent);
+        if (!reply.equals(linesSent + " line " + linesSent)) {
+            throw new IOException("expected the echo of line " + linesSent + " but got " + reply);
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        socket.close();
+    }
+}

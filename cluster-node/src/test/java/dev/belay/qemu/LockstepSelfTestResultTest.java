@@ -1,0 +1,128 @@
+package dev.belay.qemu;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.decision.CpuIdentity;
+import dev.belay.qemu.host.QemuBuild;
+import dev.belay.qemu.replica.GuestCpu;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What becomes of a proof of lockstep, without a QEMU. */
+class LockstepSelfTestResultTest {
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    private final AtomicInteger runCount = new AtomicInteger();
+    private final AtomicInteger closeCount = new AtomicInteger();
+
+    /** It works, and does not go away. */
+    private final class TrialWithFailingCleanup implements LockstepSelfTest.Trial {
+        @Override
+        public void run(Duration timeout) {
+            runCount.incrementAndGet();
+        }
+
+        @Override
+        public void close() throws IOException {
+            closeCount.incrementAndGet();
+            throw new IOException("it does not go away");
+        }
+    }
+
+    @BeforeEach
+    void installFakeQemu() throws IOException {
+        Files.createFile(dir.resolve("qemu"));
+    }
+
+    private LockstepSelfTest selfTest(Optional<Path> resultsDir) {
+        return selfTest(resultsDir, "6.12.1", 2_400_000);
+    }
+
+    private LockstepSelfTest selfTest(Optional<Path> resultsDir, String kernelVersion, long tscKhz) {
+        var settings = NoQemuSettings.create(dir, resultsDir);
+        return new LockstepSelfTest(
+                settings,
+                QemuBuild.of(settings.qemuBinary()).orElseThrow(),
+                "11.1.3",
+                "pc-i440fx-11.1",
+                new GuestCpu("kvm", new CpuIdentity("default", "GenuineIntel", List.of(), tscKhz)),
+                kernelVersion,
+                TrialWithFailingCleanup::new,
+                Duration.ofMillis(50));
+    }
+
+    @Test
+    void cachesSuccessEvenIfCleanupFails() {
+        var resultsDir = Optional.of(dir.resolve("proofs"));
+        var firstRun = selfTest(resultsDir);
+        firstRun.start();
+        await().atMost(Duration.ofSeconds(60)).until(() -> firstRun.problem().isEmpty());
+        assertThat(runCount).hasValue(1);
+        var secondRun = selfTest(resultsDir);
+        secondRun.start();
+        assertThat(secondRun.problem()).isEmpty();
+        assertThat(runCount).hasValue(1);
+    }
+
+    @Test
+    void reportsLockOwnerWhileWaitingForLock() throws IOException {
+        var lock = Files.createDirectories(dir.resolve("proofs")).resolve("lock");
+        var selfTest = selfTest(Optional.of(dir.resolve("proofs")));
+        try (var channel =
+                FileChannel.open(lock, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+            channel.lock();
+            channel.write(ByteBuffer.wrap("bravo (process 7)".getBytes(StandardCharsets.UTF_8)));
+            selfTest.start();
+            await().atMost(Duration.ofSeconds(60))
+                    .until(() ->
+                            selfTest.problem()
+                                    .filter(problem -> problem.contains("bravo (process 7)"))
+                                    .isPresent());
+            assertThat(runCount).hasValue(0);
+        }
+        await().atMost(Duration.ofSeconds(60)).until(() -> selfTest.problem().isEmpty());
+        assertThat(runCount).hasValue(1);
+    }
+
+    @Test
+    void failedCleanupOfEarlierTrialDoesNotDisableLockstep() throws IOException {
+        Files.createDirectories(dir.resolve("data/trial"));
+        var selfTest = selfTest(Optional.empty());
+        selfTest.start();
+        await().atMost(Duration.ofSeconds(60)).until(() -> closeCount.get() == 1);
+        await().atMost(Duration.ofSeconds(60))
+                .during(Duration.ofMillis(200))
+                .until(() -> selfTest.problem().isEmpty());
+        assertThat(runCount).hasValue(0);
+    }
+
+    @Test
+    void cachedSuccessIgnoresTscJitterButNotKernelChange() {
+        var resultsDir = Optional.of(dir.resolve("proofs"));
+        var firstRun = selfTest(resultsDir, "6.12.1", 2_400_000);
+        firstRun.start();
+        await().atMost(Duration.ofSeconds(60)).until(firstRun::hasPassed);
+
+        assertThat(selfTest(resultsDir, "6.12.1", 2_400_017).hasPassed()).isTrue();
+        var afterKernelUpdate = selfTest(resultsDir, "6.12.2", 2_400_000);
+        assertThat(afterKernelUpdate.hasPassed()).isFalse();
+        afterKernelUpdate.start();
+        await().atMost(Duration.ofSeconds(60)).until(() -> afterKernelUpdate.problem().isEmpty());
+        assertThat(runCount).hasValue(2);
+    }
+}

@@ -1,0 +1,55 @@
+package dev.belay.qemu;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.model.DiskKind;
+import dev.belay.model.DiskSpec;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.qemu.disk.DiskCopyFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** An image that is gone keeps a VM only from where its disk is not. */
+class MissingSourceImageTest {
+    @TempDir private Path directory;
+
+    @Test
+    void serverWithDiskCopyNeedsNoImage() throws IOException {
+        var settings = NoQemuSettings.create(directory, Optional.empty());
+        var diskCopies = new DiskCopyFiles(settings);
+        var check = new SpecCheck(new QemuInstallation(settings));
+        var image = directory.resolve("gone.raw").toString();
+        var spec =
+                VmSpec.of(new VmName("web"), 128)
+                        .withDisks(
+                                List.of(
+                                        new DiskSpec(
+                                                "root",
+                                                DiskKind.MIRRORED,
+                                                Optional.of(image),
+                                                "raw",
+                                                0)))
+                        .withPriority(0);
+        assertThat(check.problems(diskCopies.withoutUnneededImages(spec)))
+                .singleElement()
+                .asString()
+                .contains(image);
+
+        var vmDirectory = Files.createDirectories(diskCopies.paths().root().resolve("web"));
+        Files.writeString(vmDirectory.resolve("root.raw"), "its bytes");
+        assertThat(check.problems(diskCopies.withoutUnneededImages(spec))).isEmpty();
+
+        Files.writeString(
+                vmDirectory.resolve("mark.json"),
+                "{\"kind\":\"UNUSED\",\"epoch\":{\"value\":1},\"disks\":[\"root\"]}");
+        assertThat(check.problems(diskCopies.withoutUnneededImages(spec)))
+                .as("it is made anew for a guest that has not run")
+                .isNotEmpty();
+    }
+}

@@ -1,0 +1,107 @@
+package dev.belay.qemu;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.belay.model.Epoch;
+import dev.belay.model.Incarnation;
+import dev.belay.model.ProtectionLevel;
+import dev.belay.model.PairAddress;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.network.PacketFilter;
+import dev.belay.qemu.pair.PairMember;
+import dev.belay.qemu.pair.PairState;
+import dev.belay.qemu.replica.Manifest;
+import dev.belay.qemu.replica.ReplicaCleaner;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.ReplicaFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * What becomes of a raise that a node found in the middle, with a QEMU that does not answer: to end
+ * the raise fails, and leaves it as it was.
+ */
+class PairSyncManagerTest {
+    private static final VmName WEB = new VmName("web");
+    private static final RunRight PRIMARY_RUN_RIGHT = runRight(7, "alpha");
+
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    private PairRegistry pairs;
+    private PairSyncManager syncManager;
+    private Replica replica;
+
+    @BeforeEach
+    void setUp() throws IOException {
+        var settings = NoQemuSettings.create(dir, Optional.empty());
+        var packetFilter = new PacketFilter("belay_test", Duration.ofMillis(250));
+        var diskCopies = new DiskCopyFiles(settings);
+        pairs = new PairRegistry(settings, packetFilter, diskCopies, _ -> {});
+        syncManager = new PairSyncManager(settings, packetFilter, pairs, _ -> 0);
+        var files = ReplicaFiles.of(settings.runDir(), WEB, PRIMARY_RUN_RIGHT.epoch());
+        Files.createDirectories(files.dir());
+        // Never continued, so that nobody watches it.
+        var manifest = Manifest.starting(PRIMARY_RUN_RIGHT, spec(), List.of(), List.of());
+        replica = new Replica(manifest, files, new ReplicaCleaner(packetFilter, diskCopies, settings.runDir()), _ -> {});
+    }
+
+    @Test
+    void attemptsRollbackOfInterruptedSync() throws IOException {
+        var interruptedSync = simulateSyncInProgress(8);
+
+        assertThatThrownBy(() -> syncManager.rollBackIfCurrent(interruptedSync)).hasMessageContaining("not responding");
+    }
+
+    /** What was found is over, and the replica is on its way into lockstep with another one. */
+    @Test
+    void skipsRollbackWhenNewerSyncHasStarted() throws IOException {
+        var interruptedSync = simulateSyncInProgress(8);
+        var newerSync = simulateSyncInProgress(9);
+
+        syncManager.rollBackIfCurrent(interruptedSync);
+
+        assertThat(PairState.read(replica.files())).contains(newerSync.state());
+        assertThatThrownBy(() -> syncManager.rollBackIfCurrent(newerSync)).hasMessageContaining("not responding");
+    }
+
+    @Test
+    void skipsRollbackWhenReplicaHasExited() throws IOException {
+        var interruptedSync = simulateSyncInProgress(8);
+        pairs.onReplicaEnded(PRIMARY_RUN_RIGHT);
+
+        syncManager.rollBackIfCurrent(interruptedSync);
+
+        assertThat(PairState.read(replica.files())).contains(interruptedSync.state());
+    }
+
+    private PairMember simulateSyncInProgress(long secondaryEpoch) throws IOException {
+        new PairState(
+                        PairState.Stage.RAISING,
+                        runRight(secondaryEpoch, "beta"),
+                        new PairAddress("10.0.0.2", 1, 2, List.of()))
+                .write(replica.files());
+        return pairs.reattach(replica).orElseThrow();
+    }
+
+    private static RunRight runRight(long epoch, String server) {
+        return new RunRight(WEB, new Epoch(epoch), new ServerName(server), new Incarnation(1));
+    }
+
+    private static VmSpec spec() {
+        return VmSpec.of(WEB, 64).withLevel(ProtectionLevel.SYSTEM).withPriority(0);
+    }
+}

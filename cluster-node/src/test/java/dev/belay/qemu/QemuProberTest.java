@@ -1,0 +1,108 @@
+package dev.belay.qemu;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.cluster.PeerQemuBuilds;
+import dev.belay.decision.QemuInfo;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A script plays QEMU. */
+class QemuProberTest {
+    private static final String MACHINE = "pc-i440fx-11.1,accel=kvm";
+    private static final List<String> COMMAND_LINE =
+            List.of("/usr/bin/qemu", "-machine", MACHINE, "-cpu", "EPYC", "-S");
+
+    private static final String WORKING_SCRIPT =
+            """
+            echo 'QEMU emulator version 11.1.3'
+            echo 'pc  (alias of pc-i440fx-11.1)'
+            echo '{"return": {"enabled": "tcg"}, "id": "accelerator"}'
+            echo '{"return": "GenuineIntel", "id": "vendor"}'
+            echo '{"return": ["rtm", "hle"], "id": "missing"}'
+            echo '{"return": 2400000000, "id": "rate"}'
+            """;
+
+    private final AtomicInteger clusterVersion = new AtomicInteger(2);
+
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    private void installFakeQemu(String script) {
+        TestProgram.write(dir.resolve("qemu"), "#!/bin/sh\n" + script + "\n");
+    }
+
+    private QemuProber prober() {
+        var settings = NoQemuSettings.create(dir, Optional.empty());
+        return new QemuProber(
+                new QemuInstallations(
+                        new QemuInstallation(settings), PeerQemuBuilds.NONE, new ReplicaRegistry(), () -> 4),
+                clusterVersion::get);
+    }
+
+    @Test
+    void reportsUnavailableWhenQemuBreaksOrDisappears() throws IOException {
+        installFakeQemu(WORKING_SCRIPT);
+        var prober = prober();
+        await().atMost(Duration.ofSeconds(60)).until(() -> prober.currentInfo().isPresent());
+        assertThat(prober.currentInfo())
+                .contains(new QemuInfo("11.1.3", "pc-i440fx-11.1", "tcg", "default", Optional.empty()));
+
+        installFakeQemu("exit 1");
+        await().atMost(Duration.ofSeconds(60))
+                .until(() -> prober.currentInfo().flatMap(QemuInfo::lockstepProblem).isPresent());
+        assertThat(prober.currentInfo().flatMap(QemuInfo::lockstepProblem).orElseThrow())
+                .contains("11.1.3 is no longer available", "--version");
+
+        Files.delete(dir.resolve("qemu"));
+        assertThat(prober.currentInfo().flatMap(QemuInfo::lockstepProblem).orElseThrow()).contains("cannot find");
+    }
+
+    @Test
+    void reportsNothingUntilFirstSuccessfulProbe() {
+        installFakeQemu("echo probe >>" + dir.resolve("probes") + "; exit 1");
+        var prober = prober();
+        await().atMost(Duration.ofSeconds(60))
+                .during(Duration.ofMillis(300))
+                .until(() -> prober.currentInfo().isEmpty() && Files.exists(dir.resolve("probes")));
+        assertThat(dir.resolve("probes")).hasContent("probe");
+
+        installFakeQemu(WORKING_SCRIPT);
+        await().atMost(Duration.ofSeconds(60)).until(() -> prober.currentInfo().isPresent());
+    }
+
+    @Test
+    void detectsMachineTypeOrCpuMismatch() {
+        assertThat(QemuProber.describeMismatch(COMMAND_LINE, MACHINE, "EPYC")).isEmpty();
+        assertThat(QemuProber.describeMismatch(COMMAND_LINE, "pc-q35-11.1,accel=kvm", "EPYC").orElseThrow())
+                .contains(MACHINE + " but", "belay.qemu.machine", "pc-q35-11.1,accel=kvm");
+        assertThat(QemuProber.describeMismatch(COMMAND_LINE, "pc-i440fx-11.1,accel=kvm:tcg", "EPYC"))
+                .as("the accelerator in use counts, not the setting")
+                .isEmpty();
+        assertThat(QemuProber.describeMismatch(COMMAND_LINE, MACHINE, "").orElseThrow())
+                .contains("CPU model 'EPYC'", "belay.qemu.cpu is now ''");
+        assertThat(QemuProber.describeMismatch(COMMAND_LINE.subList(0, 3), MACHINE, "")).isEmpty();
+    }
+
+    @Test
+    void reportsCpuDetailsOnceClusterVersionSupportsThem() {
+        installFakeQemu(WORKING_SCRIPT);
+        var prober = prober();
+        await().atMost(Duration.ofSeconds(60)).until(() -> prober.currentInfo().isPresent());
+        assertThat(prober.currentInfo().map(QemuInfo::cpu)).contains("default");
+
+        clusterVersion.set(3);
+
+        assertThat(prober.currentInfo().map(QemuInfo::cpu))
+                .contains("default; vendor GenuineIntel; missing hle rtm; TSC 2400000 kHz");
+    }
+}

@@ -1,0 +1,298 @@
+package dev.belay.qemu;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.belay.job.ProgressChannel;
+import dev.belay.model.ClusterImage;
+import dev.belay.os.Tool;
+import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.replica.GuestChannel;
+import dev.belay.replica.HypervisorException;
+import dev.belay.replica.ImageStore.Registrar;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.CompletionException;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Images of the cluster on one server, with the real qemu-img. */
+@Tag("guests")
+class RealLocalImageStoreTest {
+    private static final int DATA_BYTES = 2 << 20;
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    @SuppressWarnings("NullAway.Init")
+    private QemuSettings settings;
+
+    @SuppressWarnings("NullAway.Init")
+    private LocalImageStore imageStore;
+
+    private final List<ClusterImage> registeredImages = new ArrayList<>();
+
+    @BeforeEach
+    void setUp() {
+        settings = QemuLab.settings(dir, "alpha", "BELAY_QEMU");
+        imageStore = new LocalImageStore(settings, new BulkQueue());
+    }
+
+    /** As most people have them. What they become has the same bytes for the guest. */
+    @ParameterizedTest
+    @ValueSource(strings = {"raw", "qcow2", "vmdk", "vdi", "vhdx", "vpc", "qed"})
+    void importPreservesContentOfEachFormat(String format) throws IOException {
+        var file = createImageFile(format);
+
+        assertThat(importImage(file)).contains("\"done\":true");
+
+        var image = registeredImages.getFirst();
+        assertThat(imageStore.reconcile(registeredImages, Set::of)).isEmpty();
+        assertThat(imageStore.problems()).containsEntry(image.reference(), "");
+        qemuImg("compare", "-f", format, "-F", "qcow2", file.toString(), fileOf(image).toString());
+        assertThat(fileNames()).containsExactly(image.reference());
+    }
+
+    @Test
+    void isoIsImportedUnchanged() throws IOException {
+        var bytes = new byte[40 * 2048];
+        System.arraycopy("\1CD001".getBytes(StandardCharsets.US_ASCII), 0, bytes, 0x8000, 6);
+        var file = Files.write(dir.resolve("debian.iso"), bytes);
+
+        assertThat(importImage(file)).contains("\"done\":true");
+
+        assertThat(registeredImages.getFirst().iso()).isTrue();
+        assertThat(fileOf(registeredImages.getFirst())).hasBinaryContent(bytes);
+    }
+
+    /** As a download that broke off leaves it. QEMU would read zeros, and say nothing. */
+    @ParameterizedTest
+    @ValueSource(strings = {"qcow2", "vmdk", "vdi", "vhdx", "vpc"})
+    void truncatedFileIsRejected(String format) throws IOException {
+        var file = createImageFile(format);
+        try (var out = new RandomAccessFile(file.toFile(), "rw")) {
+            out.setLength(out.length() / 2);
+        }
+
+        assertThat(importError(file)).contains("truncated");
+        assertThat(fileNames()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "overlay.qcow2, depends on another file",
+        "packed.gz, gunzip",
+        "empty.raw, is empty",
+        "missing.raw, does not exist",
+    })
+    void rejectsUnusableFileWithHelpfulMessage(String name, String expectedMessage) throws IOException {
+        var base = createImageFile("raw").toString();
+        qemuImg(
+                "create",
+                "-f",
+                "qcow2",
+                "-b",
+                base,
+                "-F",
+                "raw",
+                dir.resolve("overlay.qcow2").toString());
+        Files.write(dir.resolve("packed.gz"), new byte[] {0x1f, (byte) 0x8b, 8, 0, 0, 0, 0, 0});
+        Files.createFile(dir.resolve("empty.raw"));
+
+        assertThat(importError(dir.resolve(name))).contains(expectedMessage, name);
+        assertThat(fileNames()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "ddb.logicalSectorSize=4096, 4096 bytes",
+        "RW 8 ZERO, RW ZERO",
+        "'', but QEMU reads"
+    })
+    void vmdkThatQemuWouldMisreadIsRejected(String descriptorLine, String expectedMessage) throws IOException {
+        var file = dir.resolve("disk.vmdk");
+        qemuImg("create", "-f", "vmdk", "-o", "subformat=monolithicFlat", file.toString(), "1M");
+        Files.writeString(file, Files.readString(file).replace("\nRW", "\n" + descriptorLine + "\nRW"));
+
+        assertThat(importError(file)).contains(expectedMessage);
+    }
+
+    @Test
+    void splitVmdkWithTruncatedExtentIsRejected() throws IOException {
+        var file = dir.resolve("disk.vmdk");
+        qemuImg("create", "-f", "vmdk", "-o", "subformat=twoGbMaxExtentFlat", file.toString(), "2049M");
+        Files.write(dir.resolve("disk-f002.vmdk"), new byte[512]);
+
+        assertThat(importError(file)).contains("is truncated");
+    }
+
+    @Test
+    void imageRejectedByClusterLeavesNoFiles() throws IOException {
+        var channel = startImport(createImageFile("raw"), _ -> Optional.of("there are too many"));
+
+        assertThat(readLastLine(channel)).contains("there are too many");
+        assertThat(fileNames()).isEmpty();
+    }
+
+    /** Here qemu-img never comes to an end. */
+    @Test
+    void canceledImportLeavesNoFiles() throws IOException {
+        var file = createImageFile("raw");
+        var programs = Files.createDirectory(dir.resolve("programs"));
+        TestProgram.write(
+                programs.resolve(settings.qemuImg().getFileName()),
+                "#!/bin/sh\n[ \"$1\" != convert ] || { printf '(5.00/100%%%%)\\r'; exec sleep 1000; }\nexec '%s' \"$@\"\n"
+                        .formatted(settings.qemuImg()));
+        imageStore = new LocalImageStore(settings.withProgramsIn(programs), new BulkQueue());
+        var channel = startImport(file, _ -> Optional.empty());
+        assertThat(channel.read()).isNotEmpty();
+        Awaitility.await().atMost(TIMEOUT).until(() -> !fileNames().isEmpty());
+
+        channel.close();
+
+        Awaitility.await().atMost(TIMEOUT).until(() -> fileNames().isEmpty());
+    }
+
+    @Test
+    void receiverAcceptsOnlyIntactImage() throws IOException {
+        importImage(createImageFile("raw"));
+        var image = registeredImages.getFirst();
+        var bytes = readAll(imageStore.read(image).toCompletableFuture().join());
+        var directory = Files.createDirectory(dir.resolve("bravo"));
+        var receiver =
+                new LocalImageStore(QemuLab.settings(directory, "bravo", "BELAY_QEMU"), new BulkQueue());
+        assertThat(receiver.reconcile(registeredImages, Set::of)).containsExactly(image);
+        assertThat(receiver.problems()).containsEntry(image.reference(), "not transferred yet");
+
+        assertThatThrownBy(() ->
+                        receiver.receive(
+                                image,
+                                new ByteArrayInputStream(Arrays.copyOf(bytes, bytes.length / 2))))
+                .hasMessageContaining("does not match");
+        var corrupted = bytes.clone();
+        corrupted[corrupted.length / 2]++;
+        assertThatThrownBy(() -> receiver.receive(image, new ByteArrayInputStream(corrupted)))
+                .hasMessageContaining("does not match");
+        assertThat(receiver.reconcile(registeredImages, Set::of)).containsExactly(image);
+        assertThat(dir.resolve("bravo/data/images")).isEmptyDirectory();
+
+        receiver.receive(image, new ByteArrayInputStream(bytes));
+
+        assertThat(receiver.reconcile(registeredImages, Set::of)).isEmpty();
+        assertThat(dir.resolve("bravo/data/images").resolve(image.reference()))
+                .hasBinaryContent(bytes);
+    }
+
+    /** A process that was killed leaves half a file, and somebody may cut off a whole one. */
+    @Test
+    void truncatedImageIsSetAsideAndFetchedAgain() throws IOException {
+        importImage(createImageFile("raw"));
+        var image = registeredImages.getFirst();
+        Files.write(dir.resolve("data/images/" + UUID.randomUUID() + ".unfinished"), new byte[5]);
+        var unrelatedFile = Files.write(dir.resolve("data/images/notes.txt"), new byte[5]);
+        try (var out = new RandomAccessFile(fileOf(image).toFile(), "rw")) {
+            out.setLength(out.length() / 2);
+        }
+
+        assertThat(new LocalImageStore(settings, new BulkQueue()).reconcile(registeredImages, Set::of))
+                .containsExactly(image);
+
+        assertThat(fileNames())
+                .containsExactlyInAnyOrder(
+                        unrelatedFile.getFileName().toString(), image.reference() + ".damaged");
+    }
+
+    private String importImage(Path file) throws IOException {
+        return readLastLine(
+                startImport(
+                        file,
+                        image -> {
+                            registeredImages.add(image);
+                            return Optional.empty();
+                        }));
+    }
+
+    private GuestChannel startImport(Path file, Registrar admission) {
+        return new ProgressChannel(
+                imageStore.add("debian", file.toString(), admission).toCompletableFuture().join());
+    }
+
+    /** Why it fails, before it begins or later. */
+    private String importError(Path file) throws IOException {
+        try {
+            return importImage(file);
+        } catch (CompletionException e) {
+            if (e.getCause() instanceof HypervisorException cause) {
+                return String.valueOf(cause.getMessage());
+            }
+            throw e;
+        }
+    }
+
+    /** The last thing that a line tells. When that has come, all files are as they stay. */
+    private static String readLastLine(GuestChannel channel) throws IOException {
+        return new String(readAll(channel), StandardCharsets.UTF_8).lines().toList().getLast();
+    }
+
+    private static byte[] readAll(GuestChannel channel) throws IOException {
+        try (channel) {
+            var out = new ByteArrayOutputStream();
+            for (var chunk = channel.read(); chunk.length > 0; chunk = channel.read()) {
+                out.write(chunk);
+            }
+            return out.toByteArray();
+        }
+    }
+
+    private Path fileOf(ClusterImage image) {
+        return imageStore.paths().file(image);
+    }
+
+    private List<String> fileNames() throws IOException {
+        var directory = imageStore.paths().root();
+        if (!Files.isDirectory(directory)) {
+            return List.of();
+        }
+        try (var files = Files.list(directory)) {
+            return files.map(file -> file.getFileName().toString()).toList();
+        }
+    }
+
+    private Path createImageFile(String format) throws IOException {
+        var bytes = new byte[DATA_BYTES];
+        new Random(DATA_BYTES).nextBytes(bytes);
+        var data = Files.write(dir.resolve("data.raw"), bytes);
+        var file = dir.resolve("disk." + format);
+        qemuImg("convert", "-f", "raw", "-O", format, data.toString(), file.toString());
+        return file;
+    }
+
+    private void qemuImg(String... args) {
+        var command = new ArrayList<>(List.of(settings.qemuImg().toString()));
+        command.addAll(List.of(args));
+        var result = Tool.run(Duration.ofSeconds(60), command);
+        assertThat(result.isSuccess()).describedAs(result.errorMessage()).isTrue();
+    }
+}

@@ -1,0 +1,133 @@
+package dev.belay.qemu;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.decision.CpuIdentity;
+import dev.belay.model.Firmware;
+import dev.belay.os.Tool;
+import dev.belay.qemu.host.PairSettings;
+import dev.belay.qemu.host.QemuBuild;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.QemuSettingsBuilder;
+import dev.belay.qemu.network.TapNames;
+import dev.belay.qemu.network.Taps;
+import dev.belay.qemu.replica.GuestCpu;
+import dev.belay.qemu.replica.ReplicaCleaner;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Real QEMUs on trial. Needs root and the BELAY_* variables. */
+@Tag("lockstep")
+@Timeout(900)
+class RealLockstepSelfTestTest {
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    private QemuSettings settings(Path qemuBinary) {
+        var defaults = QemuLab.settings(dir, "alpha", "BELAY_QEMU");
+        return QemuSettingsBuilder.builder(defaults)
+                .qemuBinary(qemuBinary)
+                .pairs(
+                        PairSettings.of(
+                                Duration.ofMillis(400),
+                                PairSettings.DEFAULT.delayBounds(),
+                                PairSettings.DEFAULT.latencyBudget(),
+                                PairSettings.DEFAULT.mirrorTimeout(),
+                                Optional.of(dir.resolve("proofs"))))
+                .build();
+    }
+
+    /** The real one after a line of its own. */
+    private Path wrapQemu(String line) {
+        return TestProgram.write(
+                dir.resolve("qemu"),
+                "#!/bin/bash\n%s\nexec %s \"$@\"\n".formatted(line, QemuLab.pathFromEnv("BELAY_QEMU")));
+    }
+
+    private static LockstepSelfTest selfTest(QemuSettings settings) {
+        var installation = new QemuInstallation(settings);
+        return new LockstepSelfTest(
+                settings,
+                QemuBuild.of(settings.qemuBinary()).orElseThrow(),
+                installation.version(),
+                installation.machineType(Firmware.BIOS),
+                new GuestCpu("tcg", CpuIdentity.parse("default")));
+    }
+
+    /** On a busy machine it may fail, and is tried again after five minutes. */
+    private static void awaitPass(LockstepSelfTest selfTest) {
+        await().atMost(Duration.ofMinutes(7)).until(() -> selfTest.problem().isEmpty());
+    }
+
+    /** Until it is known, one way or the other. */
+    private static void awaitOutcome(LockstepSelfTest selfTest) {
+        await().atMost(Duration.ofMinutes(3))
+                .until(() ->
+                        selfTest.problem()
+                                .filter(problem -> problem.contains("self-test is running"))
+                                .isEmpty());
+    }
+
+    @AfterEach
+    void assertNoLeftovers() throws IOException {
+        assertThat(dir.resolve("run/trial")).doesNotExist();
+        assertThat(dir.resolve("data/trial")).doesNotExist();
+        assertThat(ReplicaCleaner.findProcessesUsing(dir)).isEmpty();
+    }
+
+    @Test
+    void workingQemuIsTestedOncePerBuild() throws Exception {
+        var settings = settings(QemuLab.pathFromEnv("BELAY_QEMU"));
+        var initialTaps = Taps.devicesWithPrefix("");
+        var startNanos = System.nanoTime();
+        var firstRun = selfTest(settings);
+        firstRun.start();
+        awaitPass(firstRun);
+        System.out.printf("measured: a proof %d ms%n", (System.nanoTime() - startNanos) / 1_000_000);
+        // Labs beside this one come and go meanwhile; what a trial leaves stays.
+        var newTaps = new ArrayList<>(Taps.devicesWithPrefix(""));
+        newTaps.removeAll(initialTaps);
+        await().atMost(Duration.ofMinutes(3))
+                .untilAsserted(() -> {
+                    newTaps.retainAll(Taps.devicesWithPrefix(""));
+                    assertThat(newTaps).isEmpty();
+                });
+        assertThat(Tool.run(Duration.ofSeconds(30), List.of("nft", "list", "tables")).output())
+                .doesNotContain(TapNames.of(settings).table());
+
+        var secondRun = selfTest(settings);
+        secondRun.start();
+        assertThat(secondRun.problem()).isEmpty();
+
+        // Another build is another thing to prove.
+        var otherBuildRun = selfTest(settings(wrapQemu("")));
+        otherBuildRun.start();
+        assertThat(otherBuildRun.problem().orElseThrow()).contains("self-test is running on alpha");
+        awaitPass(otherBuildRun);
+    }
+
+    @Test
+    void reportsWhichStepFailed() throws Exception {
+        var selfTest =
+                selfTest(
+                        settings(
+                                wrapQemu(
+                                        "case \"$*\" in *-incoming*) echo 'no COLO in this build'; exit 1;; esac")));
+        selfTest.start();
+        awaitOutcome(selfTest);
+        assertThat(selfTest.problem().orElseThrow())
+                .startsWith("the lockstep self-test failed on alpha ")
+                .contains("starting the secondary", "no COLO in this build");
+    }
+}

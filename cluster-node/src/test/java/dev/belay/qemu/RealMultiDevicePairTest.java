@@ -1,0 +1,154 @@
+package dev.belay.qemu;
+
+import static dev.belay.qemu.QemuLab.awaitResult;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.model.NicSpec;
+import dev.belay.model.VmSpec;
+import dev.belay.os.Tool;
+import dev.belay.replica.ReplicaEvent;
+import dev.belay.replica.StopMode;
+import java.io.IOException;
+import java.math.BigDecimal;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** A real guest in lockstep that has two of everything. Needs root and the BELAY_* variables. */
+@Tag("lockstep")
+@Timeout(900)
+class RealMultiDevicePairTest {
+    private static final int LATENCY_BUDGET_MILLIS = 150;
+
+    /** The clock of a guest is right within less. */
+    private static final Duration CLOCK_TOLERANCE = Duration.ofSeconds(1);
+
+    private static final String SECOND_NIC_MAC = "52:54:00:78:01:11";
+
+    @SuppressWarnings("NullAway.Init")
+    private PairLab lab;
+
+    @BeforeEach
+    void openLab() throws IOException {
+        lab = new PairLab();
+        lab.useSpec(withTwoOfEachDevice(lab.spec()).withLatencyBudgetMillis(Optional.of(LATENCY_BUDGET_MILLIS)));
+    }
+
+    @AfterEach
+    void closeLab() throws IOException {
+        lab.close();
+    }
+
+    /** It writes to the second of its disks, and each card answers for its own address only. */
+    private VmSpec withTwoOfEachDevice(VmSpec spec) {
+        var nic = spec.nics().getFirst();
+        return spec.withCpus(2)
+                .withGuestAgent(true)
+                .withBoot(
+                        PairLab.bootWithArgument(
+                                spec,
+                                "belay.disk=/dev/vdb belay.ip1="
+                                        + secondNicAddress()
+                                        + "/24 sysctl.net.ipv4.conf.all.arp_ignore=1"))
+                .withDisks(List.of(PairLab.disk("root"), PairLab.disk("data")))
+                .withNics(List.of(nic, new NicSpec(nic.bridge(), SECOND_NIC_MAC, Optional.empty())));
+    }
+
+    private String secondNicAddress() {
+        return lab.a.secondSubnetAddress(10);
+    }
+
+    @Test
+    void guestSurvivesFailoverInBothDirections() throws Exception {
+        lab.start(lab.a, 1);
+        try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7);
+                var secondNicClient = new SequenceCheckingClient(secondNicAddress(), 7);
+                var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            secondNicClient.awaitReplies(1);
+            assertThat(neighborEntry(secondNicAddress())).contains(SECOND_NIC_MAC);
+            makeGuestClockLag();
+            awaitCorrectClock();
+            lab.sync(lab.a, 1, lab.b, 2);
+            assertThat(
+                            lab.qmp(lab.a, 1)
+                                    .run("query-migrate-parameters")
+                                    .path("x-checkpoint-delay")
+                                    .asInt())
+                    .isLessThanOrEqualTo(LATENCY_BUDGET_MILLIS);
+            awaitReplies(memoryClient, secondNicClient, diskClient);
+            lab.qemu(lab.a, 1).destroyForcibly();
+            takeOver(lab.b, 2, 1);
+            awaitReplies(memoryClient, secondNicClient, diskClient);
+            awaitCorrectClock();
+            lab.sync(lab.b, 2, lab.a, 3);
+            awaitReplies(memoryClient, secondNicClient, diskClient);
+            lab.qemu(lab.b, 2).destroyForcibly();
+            takeOver(lab.a, 3, 2);
+            awaitReplies(memoryClient, secondNicClient, diskClient);
+            var acknowledgedWrites = diskClient.lastSequenceNumber();
+            var storedRecords = lab.recordCount();
+            // It goes on writing.
+            assertThat(storedRecords).isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
+        }
+        var qmp = lab.qmp(lab.a, 3);
+        assertThat(qmp.jobs()).isEmpty();
+        assertThat(qmp.nodes().keySet())
+                .filteredOn(blockNode -> !blockNode.startsWith("#"))
+                .containsExactlyInAnyOrder("vd0", "vd1", "leg0L.e3", "leg1L.e3");
+        awaitResult(
+                lab.a
+                        .hypervisor()
+                        .replicas()
+                        .stop(lab.runRight(3).vm(), lab.runRight(3).epoch(), StopMode.KILL));
+    }
+
+    /** A guest's clock stands while QEMU has stopped it. */
+    private void makeGuestClockLag() {
+        var qmp = lab.qmp(lab.a, 1);
+        qmp.run("stop");
+        var stoppedAtNanos = System.nanoTime();
+        await().atMost(Duration.ofSeconds(60))
+                .until(() -> System.nanoTime() - stoppedAtNanos > 2 * CLOCK_TOLERANCE.toNanos());
+        qmp.run("cont");
+    }
+
+    private void awaitCorrectClock() {
+        await().atMost(Duration.ofSeconds(60))
+                .untilAsserted(() ->
+                        assertThat(
+                                        Duration.between(
+                                                        Instant.ofEpochMilli(guestTimeMillis()),
+                                                        Instant.now())
+                                                .abs())
+                                .isLessThan(CLOCK_TOLERANCE));
+    }
+
+    private long guestTimeMillis() throws IOException {
+        try (var connection = IdleEchoConnection.connect(lab.guestAddress(), 9, 10_000)) {
+            connection.readLine(); // its greeting
+            return new BigDecimal(connection.request("!time")).movePointRight(3).longValue();
+        }
+    }
+
+    private static String neighborEntry(String address) {
+        return Tool.run(Duration.ofSeconds(30), List.of("ip", "neigh", "show", address)).output();
+    }
+
+    private static void awaitReplies(SequenceCheckingClient... clients) throws Exception {
+        for (var client : clients) {
+            client.awaitReplies(20);
+        }
+    }
+
+    private void takeOver(QemuLab server, int survivorEpoch, int failedEpoch) throws Exception {
+        RealPairTest.awaitEvent(server, ReplicaEvent.PeerLost.class);
+        awaitResult(server.hypervisor().pairs().goSolo(lab.runRight(survivorEpoch), lab.runRight(failedEpoch)));
+    }
+}

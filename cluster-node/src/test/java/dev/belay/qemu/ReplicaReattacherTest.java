@@ -1,0 +1,119 @@
+package dev.belay.qemu;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.VmInput.Cause;
+import dev.belay.model.Epoch;
+import dev.belay.model.Incarnation;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.os.Await;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.TestSettings;
+import dev.belay.qemu.replica.Manifest;
+import dev.belay.qemu.replica.ReplicaFiles;
+import dev.belay.replica.ReplicaEvent;
+import dev.belay.replica.ReplicaStatus;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What a new process of the node makes of what an earlier one left. Runs no QEMU. */
+@Timeout(300)
+class ReplicaReattacherTest {
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    private QemuSettings settings() {
+        return TestSettings.in(dir)
+                .killBudget(Duration.ofMillis(100))
+                .timeout(Duration.ofSeconds(5))
+                .build();
+    }
+
+    private static RunRight runRight(String vm) {
+        return new RunRight(
+                new VmName(vm), new Epoch(1), new ServerName("alpha"), new Incarnation(1));
+    }
+
+    /** A start that an earlier process of the node did not finish. */
+    private void simulateInterruptedStart(String vm, List<Path> overlays) throws IOException {
+        var runRight = runRight(vm);
+        var spec = VmSpec.of(runRight.vm(), 64).withPriority(1);
+        var files = ReplicaFiles.of(settings().runDir(), runRight.vm(), runRight.epoch());
+        Files.createDirectories(files.dir());
+        Manifest.starting(runRight, spec, List.of(), overlays).write(files.manifest());
+    }
+
+    @Test
+    void reportsReplicaAsRunningUntilItsCleanupSucceeds() throws Exception {
+        var manifest =
+                ReplicaFiles.of(settings().runDir(), new VmName("bad"), new Epoch(1)).manifest();
+        simulateInterruptedStart("bad", List.of());
+        var obstacle = Files.createDirectory(Path.of(manifest + ".tmp"));
+        simulateInterruptedStart("good", List.of());
+        var events = new LinkedBlockingQueue<ReplicaEvent>();
+        try (var hypervisor = new QemuHypervisor(settings())) {
+            hypervisor.replicas().setListener(events::add);
+            var statuses = Await.result(hypervisor.replicas().reattach());
+            assertThat(statuses)
+                    .extracting(ReplicaStatus::runRight)
+                    .containsExactlyInAnyOrder(runRight("bad"), runRight("good"));
+            assertThat(status(statuses, "good").running()).isFalse();
+            assertThat(status(statuses, "bad").running()).isTrue();
+            assertThat(status(statuses, "bad").detail())
+                    .contains("cleanup failed")
+                    .contains(obstacle.toString());
+            assertThat(hypervisor.replicas().runningReplicas())
+                    .extracting(ReplicaStatus::runRight)
+                    .containsExactly(runRight("bad"));
+
+            // Its end is told once what is in the way is gone.
+            Files.delete(obstacle);
+            var event = events.poll(30, TimeUnit.SECONDS);
+            assertThat(event).hasFieldOrPropertyWithValue("cause", Cause.DIED);
+            assertThat(event.runRight()).isEqualTo(runRight("bad"));
+            assertThat(hypervisor.replicas().runningReplicas()).isEmpty();
+        }
+    }
+
+    @Test
+    void reportsReplicaAsStoppedEvenIfOverlayFileCannotBeDeleted() throws Exception {
+        var overlay = dir.resolve("overlay");
+        Files.createDirectories(overlay.resolve("in-the-way"));
+        simulateInterruptedStart("web", List.of(overlay));
+        try (var hypervisor = new QemuHypervisor(settings())) {
+            var statuses = Await.result(hypervisor.replicas().reattach());
+            assertThat(status(statuses, "web").running()).isFalse();
+            assertThat(hypervisor.replicas().runningReplicas()).isEmpty();
+        }
+    }
+
+    private static ReplicaStatus status(List<ReplicaStatus> statuses, String vm) {
+        return statuses.stream()
+                .filter(status -> status.runRight().equals(runRight(vm)))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    /** Looking costs processor time that the leashes of what runs do not have. */
+    @Test
+    void reattachDoesNotTriggerInstallationCheck() {
+        try (var hypervisor = new QemuHypervisor(settings())) {
+            Await.result(hypervisor.replicas().reattach());
+            assertThat(hypervisor.inspector().hasStartedInstallationCheck()).isFalse();
+            assertThat(hypervisor.inspector().problems()).isNotEmpty();
+            assertThat(hypervisor.inspector().hasStartedInstallationCheck()).isTrue();
+        }
+    }
+}

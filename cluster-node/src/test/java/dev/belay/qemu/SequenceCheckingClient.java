@@ -1,0 +1,106 @@
+package dev.belay.qemu;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One TCP connection that asks the guest something all the time, and knows what the answer must be:
+ * the guest counts, so that anything lost, repeated or forgotten shows in the next answer.
+ */
+final class SequenceCheckingClient implements AutoCloseable {
+    private static final int TIMEOUT_MILLIS = 60_000;
+    private static final long REQUEST_INTERVAL_MILLIS = 15;
+
+    private final Socket socket = new Socket();
+    private final Thread thread;
+    private volatile boolean closing;
+    private volatile @Nullable String failure;
+    private volatile long firstSequenceNumber;
+    private volatile long replyCount;
+    private volatile long maxLatencyMillis;
+
+    /**
+     * @param port 7: the guest's memory counts; 8: its disk counts
+     */
+    SequenceCheckingClient(String host, int port) throws IOException {
+        socket.connect(new InetSocketAddress(host, port), TIMEOUT_MILLIS);
+        socket.setSoTimeout(TIMEOUT_MILLIS);
+        socket.setTcpNoDelay(true);
+        thread = Thread.ofPlatform().daemon().start(() -> sendRequests(port));
+    }
+
+    private void sendRequests(int port) {
+        try (var reader =
+                new BufferedReader(
+                        new InputStreamReader(
+                                socket.getInputStream(), StandardCharsets.US_ASCII))) {
+            while (!closing) {
+                var line = "line-" + replyCount;
+                var sentNanos = System.nanoTime();
+                socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
+                var reply = reader.readLine();
+                maxLatencyMillis = Math.max(maxLatencyMillis, (System.nanoTime() - sentNanos) / 1_000_000);
+                if (reply == null) {
+                    throw new IOException("the guest closed the connection");
+                }
+                var number = Long.parseLong(reply.split(" ", 2)[0]);
+                if (replyCount == 0) {
+                    firstSequenceNumber = number;
+                }
+                if (number != firstSequenceNumber + replyCount || (port == 7 && !reply.endsWith(" " + line))) {
+                    throw new IOException(
+                            "expected " + (firstSequenceNumber + replyCount) + " " + line + " but got " + reply);
+                }
+                replyCount++;
+                Thread.sleep(REQUEST_INTERVAL_MILLIS);
+            }
+        } catch (IOException | InterruptedException | NumberFormatException e) {
+            failure = "after " + replyCount + " answers: " + e;
+        }
+    }
+
+    /** Until so many more were answered; fails when the connection does. */
+    void awaitReplies(int count) throws InterruptedException {
+        var targetCount = replyCount + count;
+        while (replyCount < targetCount) {
+            assertNoFailure();
+            Thread.sleep(5);
+        }
+    }
+
+    /** Fails when any answer was not as it must be. */
+    void assertNoFailure() {
+        var reason = failure;
+        if (reason != null) {
+            throw new AssertionError("The connection did not go on as if nothing had been: " + reason);
+        }
+    }
+
+    /** Since the last look. */
+    long getAndResetMaxLatencyMillis() {
+        var latency = maxLatencyMillis;
+        maxLatencyMillis = 0;
+        return latency;
+    }
+
+    /** What the guest's own count must be: it may have counted before this connection. */
+    long lastSequenceNumber() {
+        return firstSequenceNumber - 1 + replyCount;
+    }
+
+    long replyCount() {
+        return replyCount;
+    }
+
+    @Override
+    public void close() throws IOException {
+        closing = true;
+        socket.close();
+        thread.interrupt();
+    }
+}

@@ -1,0 +1,60 @@
+package dev.belay.qemu;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.os.Tool;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * Puts a test server's disks on a drive with a volatile cache, built like the lab's CachedDrive.
+ */
+record SimulatedDrive(QemuLab server) implements AutoCloseable {
+    /** The ioctl shuts down ext4 without writing anything. */
+    private static final String SHELL_FUNCTIONS =
+            """
+            set -e; cd "$0"; PATH=$PATH:/usr/sbin
+            format() { truncate -s 2G $1; mkfs.ext4 -q -N 256 -J size=16 $1; }
+            attach() { mount -o loop,nobarrier drive platter; }
+            fail() { perl -e 'open(D, $ARGV[0]) && ioctl(D, 0x8004587d, $how = pack("L", 2)) or die $!' $1; }
+            """;
+
+    static SimulatedDrive mountFor(QemuLab server) {
+        var drive = new SimulatedDrive(server);
+        drive.run(
+                "mkdir -p platter data; format drive; attach; format platter/disk; mount -o loop platter/disk data");
+        return drive;
+    }
+
+    /** Nothing becomes durable from here on, and all I/O fails. */
+    void cutPower() {
+        run("fail platter; fail data");
+    }
+
+    void powerOn() {
+        run(
+                "umount -l data platter; while losetup -j drive | grep -q .; do sleep 0.01; done; attach; mount -o loop platter/disk data");
+    }
+
+    void hang() {
+        run("fsfreeze -f data");
+    }
+
+    void recover() {
+        run("fsfreeze -u data || true");
+    }
+
+    private void run(String script) {
+        var result =
+                Tool.run(
+                        Duration.ofMinutes(1),
+                        List.of("sh", "-c", SHELL_FUNCTIONS + script, server.dir.toString()));
+        assertThat(result.isSuccess()).as("%s: %s", script, result.output()).isTrue();
+    }
+
+    @Override
+    public void close() {
+        recover();
+        run("umount -l data platter");
+    }
+}

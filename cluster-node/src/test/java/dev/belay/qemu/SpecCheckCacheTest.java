@@ -1,0 +1,91 @@
+package dev.belay.qemu;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.model.DiskKind;
+import dev.belay.model.DiskSpec;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** When an image is looked into again by who asks all the time. */
+class SpecCheckCacheTest {
+    @TempDir private Path directory;
+
+    private final AtomicInteger checkCount = new AtomicInteger();
+    private final AtomicLong clock = new AtomicLong();
+    private volatile List<String> problems = List.of();
+    private final SpecCheckCache cache =
+            new SpecCheckCache(
+                    _ -> {
+                        checkCount.incrementAndGet();
+                        return problems;
+                    },
+                    clock::get);
+
+    private Path image;
+    private VmSpec spec;
+
+    @BeforeEach
+    void prepare() throws IOException {
+        image = Files.writeString(directory.resolve("web.raw"), "content");
+        spec =
+                VmSpec.of(new VmName("web"), 128)
+                        .withDisks(
+                                List.of(
+                                        new DiskSpec(
+                                                "root",
+                                                DiskKind.SHARED,
+                                                Optional.of(image.toString()),
+                                                "raw",
+                                                0)))
+                        .withPriority(0);
+    }
+
+    private int advanceClockAndQuery(Duration elapsed) {
+        clock.addAndGet(elapsed.toNanos());
+        assertThat(cache.problems(spec)).isEqualTo(problems);
+        return checkCount.get();
+    }
+
+    @Test
+    void writeToFileDoesNotInvalidateEntry() throws IOException {
+        assertThat(advanceClockAndQuery(Duration.ZERO)).isEqualTo(1);
+        Files.writeString(image, "other content");
+        assertThat(advanceClockAndQuery(Duration.ofSeconds(10))).isEqualTo(1);
+    }
+
+    @Test
+    void deletedOrReplacedFileInvalidatesEntry() throws IOException {
+        advanceClockAndQuery(Duration.ZERO);
+        Files.delete(image);
+        problems = List.of("It is gone.");
+        assertThat(advanceClockAndQuery(Duration.ofSeconds(1))).isEqualTo(2);
+        Files.move(
+                Files.writeString(directory.resolve("new"), "new"),
+                image,
+                StandardCopyOption.REPLACE_EXISTING);
+        problems = List.of();
+        assertThat(advanceClockAndQuery(Duration.ofSeconds(1))).isEqualTo(3);
+    }
+
+    @Test
+    void cachedFailureExpiresSoonerThanCachedSuccess() {
+        advanceClockAndQuery(Duration.ZERO);
+        assertThat(advanceClockAndQuery(Duration.ofMinutes(4))).isEqualTo(1);
+        problems = List.of("Its base is gone.");
+        assertThat(advanceClockAndQuery(Duration.ofMinutes(1))).isEqualTo(2);
+        assertThat(advanceClockAndQuery(Duration.ofSeconds(30))).isEqualTo(3);
+    }
+}

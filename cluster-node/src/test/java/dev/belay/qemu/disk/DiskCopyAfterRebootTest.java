@@ -1,0 +1,160 @@
+package dev.belay.qemu.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.decision.DiskHistory;
+import dev.belay.model.DiskKind;
+import dev.belay.model.DiskSpec;
+import dev.belay.model.Epoch;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.qemu.NoQemuSettings;
+import dev.belay.qemu.host.HostBoot;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** What a copy of a disk is worth after its server has booted anew. */
+class DiskCopyAfterRebootTest {
+    private static final Epoch EPOCH = new Epoch(8);
+    private static final VmName VM = new VmName("web");
+    private static final DiskSpec DISK =
+            new DiskSpec("root", DiskKind.MIRRORED, Optional.empty(), "raw", 1);
+    private static final VmSpec SPEC = VmSpec.of(VM, 64).withDisks(List.of(DISK));
+
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    @SuppressWarnings("NullAway.Init")
+    private DiskCopyFiles diskCopies;
+
+    /** It was whole, and its server's part in it is over. */
+    @BeforeEach
+    void createSyncedCopy() throws IOException {
+        diskCopies = new DiskCopyFiles(NoQemuSettings.create(dir, Optional.empty()));
+        diskCopies.prepareForSync(SPEC, EPOCH, DiskHistory.HAS_RUN, false);
+        writeFirstByte(68);
+        diskCopies.markSynced(VM, EPOCH);
+    }
+
+    private Path copyFile() {
+        return diskCopies.paths().copyFile(VM, DISK);
+    }
+
+    private void writeFirstByte(int value) throws IOException {
+        try (var file = new RandomAccessFile(copyFile().toFile(), "rw")) {
+            file.write(value);
+        }
+    }
+
+    private void simulateReboot() throws IOException {
+        var baseFile = diskCopies.paths().baseFile(VM);
+        assertThat(baseFile).content().contains(HostBoot.currentId());
+        Files.writeString(baseFile, Files.readString(baseFile).replace(HostBoot.currentId(), "another"));
+    }
+
+    private Optional<Epoch> prepareNextSync() throws IOException {
+        return diskCopies.prepareForSync(SPEC, EPOCH.next(), DiskHistory.HAS_RUN, false);
+    }
+
+    @Test
+    void keepsBaseEpochWhenFlushedBeforeShutdown() throws IOException {
+        diskCopies.flushAll();
+        simulateReboot();
+
+        assertThat(prepareNextSync()).contains(EPOCH);
+        assertThat(Files.readAllBytes(copyFile())[0]).isEqualTo((byte) 68);
+    }
+
+    /** After a power cut nobody knows what is missing, but the most of it need not be copied. */
+    @Test
+    void losesBaseEpochButKeepsDataWhenNotFlushed() throws IOException {
+        simulateReboot();
+
+        assertThat(prepareNextSync()).isEmpty();
+        assertThat(Files.readAllBytes(copyFile())[0]).isEqualTo((byte) 68);
+    }
+
+    @Test
+    void losesBaseEpochWhenModifiedAfterFlush() throws IOException {
+        diskCopies.flushAll();
+        simulateReboot();
+        var originalCtime = Files.getAttribute(copyFile(), "unix:ctime");
+        // The kernel's clock for files moves in steps of some milliseconds.
+        await().atMost(Duration.ofSeconds(60))
+                .until(() -> {
+                    writeFirstByte(69);
+                    return !Files.getAttribute(copyFile(), "unix:ctime").equals(originalCtime);
+                });
+
+        assertThat(prepareNextSync()).isEmpty();
+    }
+
+    /** From a backup, say, that looks just the same. */
+    @Test
+    void losesBaseEpochWhenFileIsReplaced() throws IOException {
+        diskCopies.flushAll();
+        simulateReboot();
+        var replacement = copyFile().resolveSibling("other");
+        Files.copy(copyFile(), replacement, StandardCopyOption.COPY_ATTRIBUTES);
+        Files.move(replacement, copyFile(), StandardCopyOption.REPLACE_EXISTING);
+
+        assertThat(prepareNextSync()).isEmpty();
+    }
+
+    /** It may have been filled in part, and a guest may have written. */
+    @Test
+    void flushDoesNotRecordBaseEpochWhileCopyIsSyncingOrInUse() throws IOException {
+        diskCopies.flushAll();
+        prepareNextSync();
+        diskCopies.flushAll();
+        assertThat(diskCopies.paths().baseFile(VM)).doesNotExist();
+
+        diskCopies.markSynced(VM, EPOCH.next());
+        diskCopies.markInUse(VM);
+        diskCopies.flushAll();
+        assertThat(diskCopies.paths().baseFile(VM)).doesNotExist();
+    }
+
+    /** An earlier version of Belay wrote it. */
+    @Test
+    void legacyBaseMarkerIsValidOnlyUntilReboot() throws IOException {
+        var legacyMarker = "{\"epoch\": {\"value\": 8}, \"boot\": \"%s\"}".formatted(HostBoot.currentId());
+        Files.writeString(diskCopies.paths().baseFile(VM), legacyMarker);
+        assertThat(prepareNextSync()).contains(EPOCH);
+
+        diskCopies.markSynced(VM, EPOCH.next());
+        Files.writeString(diskCopies.paths().baseFile(VM), legacyMarker.replace(HostBoot.currentId(), "another"));
+        assertThat(diskCopies.prepareForSync(SPEC, EPOCH.next().next(), DiskHistory.HAS_RUN, false)).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"false,false,false", "true,false,true", "true,true,false"})
+    void baseEpochSurvivesPowerCutIfFileIsOriginalAndHasFlushCounter(
+            boolean hasFlushCounter, boolean isReplaced, boolean keepsBaseEpoch) throws IOException {
+        simulateReboot();
+        if (isReplaced) {
+            Files.move(
+                    Files.copy(copyFile(), copyFile().resolveSibling("other")),
+                    copyFile(),
+                    StandardCopyOption.REPLACE_EXISTING);
+        }
+        if (hasFlushCounter) {
+            Files.createFile(diskCopies.paths().flushCounter(VM));
+        }
+
+        assertThat(prepareNextSync().isPresent()).isEqualTo(keepsBaseEpoch);
+    }
+}

@@ -1,0 +1,79 @@
+package dev.belay.qemu.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Whoever opens a pipe to write to it waits until somebody reads: so it stands for the disk. */
+class DiskStallDetectorTest {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    @TempDir Path directory;
+
+    private final AtomicBoolean isNeeded = new AtomicBoolean(true);
+    private final AtomicBoolean isStalled = new AtomicBoolean();
+    private final AtomicInteger reportCount = new AtomicInteger();
+    private DiskStallDetector detector;
+
+    @BeforeEach
+    void setUp() {
+        detector =
+                new DiskStallDetector(
+                        directory,
+                        DiskStallDetector.Threshold.within(Duration.ofSeconds(1)),
+                        isNeeded::get,
+                        stalled -> {
+                            isStalled.set(stalled);
+                            reportCount.incrementAndGet();
+                        });
+    }
+
+    @AfterEach
+    void tearDown() {
+        isNeeded.set(false);
+    }
+
+    @Test
+    void reportsStallAndRecovery() throws Exception {
+        var fifo = directory.resolve(DiskStallDetector.PROBE_FILE);
+        assertThat(new ProcessBuilder("mkfifo", fifo.toString()).start().waitFor()).isZero();
+
+        detector.start();
+        await().atMost(TIMEOUT).untilTrue(isStalled);
+
+        try (var _ = Files.newInputStream(fifo)) {
+            await().atMost(TIMEOUT).untilFalse(isStalled);
+        }
+    }
+
+    @Test
+    void restartsWhenNeededAgain() throws Exception {
+        detector.start();
+        await().atMost(TIMEOUT).until(() -> reportCount.get() > 1);
+        isNeeded.set(false);
+        await().atMost(TIMEOUT).until(() -> hasStopped());
+        Files.delete(directory.resolve(DiskStallDetector.PROBE_FILE));
+
+        isNeeded.set(true);
+        detector.start();
+        await().atMost(TIMEOUT).until(() -> Files.exists(directory.resolve(DiskStallDetector.PROBE_FILE)));
+        // One that is slow now and then stands still for a moment.
+        await().atMost(TIMEOUT).untilFalse(isStalled);
+    }
+
+    /** It looks each second. */
+    private boolean hasStopped() throws InterruptedException {
+        int countBefore = reportCount.get();
+        Thread.sleep(2500);
+        return reportCount.get() == countBefore;
+    }
+}

@@ -1,0 +1,101 @@
+package dev.belay.qemu.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.DiskHistory.EpochRange;
+import dev.belay.decision.OrphanedDisks;
+import dev.belay.model.Epoch;
+import dev.belay.model.VmName;
+import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.TestSettings;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Disks of an earlier VM come back, whatever a start left where they shall lie. */
+class FormerVmDisksTest {
+    private static final VmName VM = new VmName("web");
+
+    /** Of the VM that is created with the disks of the first one, after another came to nothing. */
+    private static final DiskHistory INHERITING_HISTORY =
+            new DiskHistory(new Epoch(7), false)
+                    .inheriting(
+                            new OrphanedDisks(
+                                    List.of(),
+                                    Set.of(),
+                                    List.of(new EpochRange(Epoch.NONE, new Epoch(5))),
+                                    false));
+
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    @SuppressWarnings("NullAway.Init")
+    private DiskCopyPaths paths;
+
+    @SuppressWarnings("NullAway.Init")
+    private DiskCopyMarkers markers;
+
+    @BeforeEach
+    void setOldDisksAside() throws IOException {
+        paths = new DiskCopyPaths(settings(dir));
+        markers = new DiskCopyMarkers(paths);
+        markers.recordFirstEpoch(VM, new Epoch(3));
+        Files.writeString(paths.copyFile(VM, "root"), "old");
+        Files.move(paths.directory(VM), paths.setAsideDirectory(VM, new Epoch(7)));
+    }
+
+    /** Whose programs do nothing, and succeed. */
+    static QemuSettings settings(Path dir) {
+        var program = Path.of("/bin/true");
+        return TestSettings.in(dir)
+                .qemuBinary(program)
+                .storageDaemon(program)
+                .qemuImg(program)
+                .watchdog(program)
+                .build();
+    }
+
+    private void assertClaimRestoresOldDisks() throws IOException {
+        new FormerVmDisks(paths, markers, (_, _) -> {}).claimDirectory(VM, new Epoch(8), INHERITING_HISTORY);
+        assertThat(paths.copyFile(VM, "root")).hasContent("old");
+    }
+
+    @Test
+    void restoresDisksAfterPartialImageCopy() throws IOException {
+        markers.recordFirstEpoch(VM, new Epoch(7));
+        markers.writeMarker(VM, new Marker(Marker.Kind.UNUSED, new Epoch(7), List.of("root")));
+        Files.writeString(DiskCopyPaths.partialFile(paths.copyFile(VM, "root")), "half an image");
+        assertClaimRestoresOldDisks();
+        assertThat(paths.root().toFile().list()).containsExactly("web");
+    }
+
+    @Test
+    void restoresDisksOverEmptyDirectory() throws IOException {
+        Files.createDirectory(paths.directory(VM));
+        assertClaimRestoresOldDisks();
+    }
+
+    @Test
+    void restoresDisksAfterInterruptedRemoval() throws IOException {
+        Files.createDirectory(paths.directory(VM));
+        markers.writeMarker(VM, new Marker(Marker.Kind.UNUSED, new Epoch(7), List.of("root")));
+        assertClaimRestoresOldDisks();
+    }
+
+    /** An administrator's file is nobody's to delete. */
+    @Test
+    void restoresDisksAndPreservesUnrelatedFile() throws IOException {
+        Files.createDirectory(paths.directory(VM));
+        Files.writeString(paths.directory(VM).resolve("notes.txt"), "mine");
+        assertClaimRestoresOldDisks();
+        assertThat(paths.setAsideDirectory(VM, new Epoch(8)).resolve("notes.txt")).hasContent("mine");
+    }
+}

@@ -1,0 +1,105 @@
+package dev.belay.qemu.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.DiskHistory;
+import dev.belay.model.DiskKind;
+import dev.belay.model.DiskSpec;
+import dev.belay.model.Epoch;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A new cluster knows nothing of the disks that an earlier one left, and takes none by itself. */
+class PreviousClusterDisksTest {
+    static final VmName VM = new VmName("web");
+    static final VmSpec SPEC =
+            VmSpec.of(VM, 64)
+                    .withDisks(
+                            List.of(
+                                    new DiskSpec(
+                                            "root",
+                                            DiskKind.MIRRORED,
+                                            Optional.empty(),
+                                            "raw",
+                                            1)));
+
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    @SuppressWarnings("NullAway.Init")
+    private DiskCopyFiles diskCopies;
+
+    @SuppressWarnings("NullAway.Init")
+    private DiskCopyPaths paths;
+
+    @BeforeEach
+    void createDisksOfPreviousCluster() throws IOException {
+        diskCopies = new DiskCopyFiles(FormerVmDisksTest.settings(dir));
+        paths = diskCopies.paths();
+        diskCopies.prepareForStart(SPEC, new Epoch(1), DiskHistory.NONE);
+        diskCopies.markInUse(VM);
+        Files.writeString(paths.copyFile(VM, "root"), "old");
+    }
+
+    private Path setAsideDirectory(int number) {
+        return paths.root().resolve("web.before-this-cluster-" + number);
+    }
+
+    @Test
+    void newVmWithSameNameGetsNewDisks() throws IOException {
+        diskCopies.setAllAside();
+        diskCopies.prepareForStart(SPEC, new Epoch(1), DiskHistory.NONE);
+        assertThat(paths.copyFile(VM, "root")).hasSize(1024 * 1024);
+        assertThat(setAsideDirectory(1).resolve("root.raw")).hasContent("old");
+    }
+
+    /** The server's process may die in the middle, and clusters may be lost more than once. */
+    @Test
+    void settingDisksAsideAgainPreservesEarlierDirectories() throws IOException {
+        diskCopies.setAllAside();
+        diskCopies.setAllAside();
+        assertThat(paths.root().toFile().list()).containsExactly("web.before-this-cluster-1");
+        diskCopies.prepareForStart(SPEC, new Epoch(1), DiskHistory.NONE);
+        diskCopies.markInUse(VM);
+        diskCopies.setAllAside();
+        assertThat(setAsideDirectory(1).resolve("root.raw")).hasContent("old");
+        assertThat(setAsideDirectory(2).resolve("root.raw")).hasSize(1024 * 1024);
+    }
+
+    /** Epochs begin anew, and an heir would look for its disks by their epoch. */
+    @Test
+    void settingDisksAsideRemovesFirstEpochMarker() throws IOException {
+        Files.move(paths.directory(VM), paths.setAsideDirectory(VM, new Epoch(7)));
+        diskCopies.setAllAside();
+        assertThat(DiskCopyMarkers.firstEpoch(setAsideDirectory(1))).isEmpty();
+    }
+
+    /** Why a disk is not whole stays true. */
+    @Test
+    void partialCopyIsStillReportedAsIncomplete() throws IOException {
+        new DiskCopyMarkers(paths).writeMarker(VM, new Marker(Marker.Kind.FILLING, new Epoch(2), List.of("root")));
+        diskCopies.setAllAside();
+        assertThat(new DiskCopyInventory(FormerVmDisksTest.settings(dir)).previousClusterWarnings(SPEC))
+                .hasSize(1)
+                .first()
+                .asString()
+                .contains(setAsideDirectory(1) + "/root.raw", "(incomplete)");
+    }
+
+    @Test
+    void setsDisksAsideEvenIfMarkerIsUnreadable() throws IOException {
+        Files.writeString(paths.markerFile(VM), "{");
+        diskCopies.setAllAside();
+        assertThat(setAsideDirectory(1).resolve("root.raw")).hasContent("old");
+    }
+}

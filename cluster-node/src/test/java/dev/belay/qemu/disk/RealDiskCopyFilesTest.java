@@ -1,0 +1,604 @@
+package dev.belay.qemu.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assumptions.assumeThat;
+
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.OrphanedDisks;
+import dev.belay.model.DiskKind;
+import dev.belay.model.DiskSpec;
+import dev.belay.model.Epoch;
+import dev.belay.model.ProtectionLevel;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.os.Tool;
+import dev.belay.qemu.QemuLab;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.replica.DiskFile;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Legs and their overlays with the real qemu-img. */
+@Tag("disks")
+class RealDiskCopyFilesTest {
+    private static final int MIB = 1024 * 1024;
+    private static final Epoch EPOCH = new Epoch(8);
+    private static final VmName VM = new VmName("web");
+
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    @SuppressWarnings("NullAway.Init")
+    private DiskCopyFiles diskCopies;
+
+    @SuppressWarnings("NullAway.Init")
+    private QemuSettings settings;
+
+    @BeforeEach
+    void setUp() {
+        settings = QemuLab.settings(dir, "leg", "BELAY_QEMU");
+        diskCopies = new DiskCopyFiles(settings);
+    }
+
+    private static VmSpec spec(DiskSpec... disks) {
+        return VmSpec.of(VM, 64).withDisks(List.of(disks)).withLevel(ProtectionLevel.SYSTEM);
+    }
+
+    private static DiskSpec disk(String name) {
+        return new DiskSpec(name, DiskKind.MIRRORED, Optional.empty(), "raw", 1);
+    }
+
+    private void runQemuImg(String... args) {
+        var command = new ArrayList<>(List.of(settings.qemuImg().toString()));
+        command.addAll(List.of(args));
+        var result = Tool.run(Duration.ofSeconds(20), command);
+        assertThat(result.isSuccess()).describedAs(result.errorMessage()).isTrue();
+    }
+
+    /** As a guest would: 4 KiB of one byte. */
+    private void writeBlock(Path overlay, int offset, int value) {
+        runQemuImg(
+                "bench",
+                "-w",
+                "-c",
+                "1",
+                "-d",
+                "1",
+                "-s",
+                "4096",
+                "-o",
+                Integer.toString(offset),
+                "--pattern=" + value,
+                "-f",
+                "qcow2",
+                overlay.toString());
+    }
+
+    private static int readByte(Path copyFile, int offset) throws IOException {
+        try (var file = new RandomAccessFile(copyFile.toFile(), "r")) {
+            file.seek(offset);
+            return file.read();
+        }
+    }
+
+    @Test
+    @Tag("smoke")
+    void startMergesOverlaysLeftByTakeover() throws IOException {
+        var spec = spec(disk("a"), disk("b"));
+        diskCopies.prepareForSync(spec, EPOCH, DiskHistory.HAS_RUN, true);
+        for (var disk : spec.disks()) {
+            writeBlock(diskCopies.paths().hiddenOverlay(VM, disk, EPOCH), 0, 65);
+            writeBlock(diskCopies.paths().hiddenOverlay(VM, disk, EPOCH), 8192, 65);
+            writeBlock(diskCopies.paths().activeOverlay(VM, disk, EPOCH), 8192, 66);
+        }
+        diskCopies.markOverlaid(VM, EPOCH, spec.disks().stream().map(DiskSpec::name).toList());
+        diskCopies.prepareForStart(spec, EPOCH, DiskHistory.HAS_RUN);
+        for (var disk : spec.disks()) {
+            assertThat(readByte(diskCopies.paths().copyFile(VM, disk), 0)).isEqualTo(65);
+            assertThat(readByte(diskCopies.paths().copyFile(VM, disk), 8192)).isEqualTo(66);
+            assertThat(readByte(diskCopies.paths().copyFile(VM, disk), 4096)).isEqualTo(0);
+        }
+        assertThat(dir.resolve("data/legs/web").toFile().list())
+                .containsExactlyInAnyOrder("a.raw", "b.raw", "since.json");
+    }
+
+    /** Repeated while it is being filled is one thing; what was in lockstep may be the newest. */
+    @Test
+    void rejectsSecondSyncForAlreadySyncedEpoch() throws IOException {
+        var spec = spec(disk("a"));
+        var copyFile = diskCopies.paths().copyFile(VM, spec.disks().getFirst());
+        diskCopies.prepareForSync(spec, EPOCH, DiskHistory.HAS_RUN, true);
+        diskCopies.prepareForSync(spec, EPOCH, DiskHistory.HAS_RUN, true);
+        try (var file = new RandomAccessFile(copyFile.toFile(), "rw")) {
+            file.writeBytes("newest");
+        }
+        diskCopies.markSynced(VM, EPOCH);
+
+        assertThatThrownBy(() -> new DiskCopyFiles(settings).prepareForSync(spec, EPOCH, DiskHistory.HAS_RUN, true))
+                .hasMessageContaining("is stale");
+        assertThat(Files.readString(copyFile)).startsWith("newest");
+        diskCopies.prepareForStart(spec, EPOCH, DiskHistory.HAS_RUN);
+
+        diskCopies.prepareForSync(spec, EPOCH.next(), DiskHistory.HAS_RUN, true);
+        assertThat(diskCopies.isSyncing(VM, EPOCH.next())).isTrue();
+    }
+
+    /** It may be the only state of the disk that is left. */
+    @Test
+    void syncPreservesExistingCopyWhenImageIsMissing()
+            throws IOException {
+        var image = Files.write(dir.resolve("image.raw"), new byte[8192]);
+        var disk = new DiskSpec("a", DiskKind.MIRRORED, Optional.of(image.toString()), "raw", 0);
+        var spec = spec(disk);
+        diskCopies.prepareForStart(spec, EPOCH, DiskHistory.NONE);
+        diskCopies.markInUse(VM);
+        var copyFile = diskCopies.paths().copyFile(VM, disk);
+        try (var file = new RandomAccessFile(copyFile.toFile(), "rw")) {
+            file.write(68);
+        }
+        Files.delete(image);
+
+        var diskWithoutCopy = new DiskSpec("b", DiskKind.MIRRORED, disk.path(), "raw", 0);
+        var twoDiskSpec = spec.withDisks(List.of(disk, diskWithoutCopy));
+        assertThatThrownBy(() -> diskCopies.prepareForSync(twoDiskSpec, EPOCH.next(), DiskHistory.HAS_RUN, false))
+                .hasMessageContaining("sizeMiB");
+
+        assertThat(readByte(copyFile, 0)).isEqualTo(68);
+        assertThat(diskCopies.isSyncing(VM, EPOCH.next())).isFalse();
+
+        diskCopies.prepareForSync(spec, EPOCH.next(), DiskHistory.HAS_RUN, false);
+
+        assertThat(copyFile).hasSize(8192);
+        assertThat(readByte(copyFile, 0)).isEqualTo(68);
+        assertThat(diskCopies.isSyncing(VM, EPOCH.next())).isTrue();
+    }
+
+    /** Filled at this epoch, and untouched since. */
+    private VmSpec createSyncedCopies() throws IOException {
+        var spec = spec(disk("a"), disk("b"));
+        assertThat(diskCopies.prepareForSync(spec, EPOCH, DiskHistory.HAS_RUN, false)).isEmpty();
+        for (var disk : spec.disks()) {
+            try (var file = new RandomAccessFile(diskCopies.paths().copyFile(VM, disk).toFile(), "rw")) {
+                file.write(68);
+            }
+        }
+        diskCopies.markSynced(VM, EPOCH);
+        return spec;
+    }
+
+    @Test
+    void unmodifiedCopyHasBaseEpoch() throws IOException {
+        var spec = createSyncedCopies();
+        assertThat(new DiskCopyFiles(settings).prepareForSync(spec, EPOCH.next(), DiskHistory.HAS_RUN, false))
+                .contains(EPOCH);
+        for (var disk : spec.disks()) {
+            assertThat(readByte(diskCopies.paths().copyFile(VM, disk), 0)).isEqualTo(68);
+        }
+        // Worth nothing all the same until it is filled.
+        assertThat(diskCopies.isSyncing(VM, EPOCH.next())).isTrue();
+        // It may have been filled in part.
+        assertThat(diskCopies.prepareForSync(spec, EPOCH.next().next(), DiskHistory.HAS_RUN, false)).isEmpty();
+        // But not all of it has to be copied again.
+        assertThat(readByte(diskCopies.paths().copyFile(VM, spec.disks().getFirst()), 0)).isEqualTo(68);
+    }
+
+    @Test
+    void possiblyModifiedCopyHasNoBaseEpoch() throws IOException {
+        var spec = createSyncedCopies();
+        diskCopies.prepareForStart(spec, EPOCH, DiskHistory.HAS_RUN);
+        assertThat(diskCopies.prepareForSync(spec, EPOCH.next(), DiskHistory.HAS_RUN, false)).isEmpty();
+        diskCopies.markSynced(VM, EPOCH.next());
+        diskCopies.markOverlaid(VM, EPOCH.next(), List.of("a"));
+        diskCopies.markMerged(VM, EPOCH.next(), spec.disks().getFirst());
+        assertThat(diskCopies.prepareForSync(spec, EPOCH.next().next(), DiskHistory.HAS_RUN, false)).isEmpty();
+    }
+
+    @Test
+    void unflushedCopyFromEarlierBootHasNoBaseEpoch() throws IOException {
+        var spec = createSyncedCopies();
+        var baseFile = dir.resolve("data/legs/web/base.json");
+        var bootId = Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip();
+        assertThat(baseFile).content().contains(bootId);
+        Files.writeString(baseFile, Files.readString(baseFile).replace(bootId, "another"));
+        assertThat(diskCopies.prepareForSync(spec, EPOCH.next(), DiskHistory.HAS_RUN, false)).isEmpty();
+    }
+
+    @Test
+    void recreatesCopyWithWrongSize() throws IOException {
+        var spec = createSyncedCopies();
+        try (var file =
+                new RandomAccessFile(diskCopies.paths().copyFile(VM, spec.disks().getLast()).toFile(), "rw")) {
+            file.setLength(512);
+        }
+        assertThat(diskCopies.prepareForSync(spec, EPOCH.next(), DiskHistory.HAS_RUN, false)).isEmpty();
+        assertThat(diskCopies.paths().copyFile(VM, spec.disks().getLast())).hasSize(MIB);
+    }
+
+    /** A guest has written this to the first byte of its disk. */
+    private void simulateGuestRun(int value, DiskSpec disk) throws IOException {
+        diskCopies.prepareForStart(spec(disk), EPOCH, DiskHistory.NONE);
+        diskCopies.markInUse(VM);
+        try (var file = new RandomAccessFile(diskCopies.paths().copyFile(VM, disk).toFile(), "rw")) {
+            file.write(value);
+        }
+    }
+
+    /** Of the VM that is created after one whose newest epoch was EPOCH. */
+    private static final DiskHistory RECREATED_VM_HISTORY = new DiskHistory(EPOCH, false);
+
+    private static final Epoch NEXT_EPOCH = EPOCH.next();
+
+    private Path setAsideFile() {
+        return setAsideDirectory().resolve("a.raw");
+    }
+
+    private Path setAsideDirectory() {
+        return dir.resolve("data/legs/web.before-" + NEXT_EPOCH);
+    }
+
+    @Test
+    void firstStartSetsAsideDisksOfFormerVmWithSameName() throws IOException {
+        simulateGuestRun(69, disk("a"));
+        var largerDisk = new DiskSpec("a", DiskKind.MIRRORED, Optional.empty(), "raw", 2);
+        diskCopies.prepareForStart(spec(largerDisk), NEXT_EPOCH, RECREATED_VM_HISTORY);
+        assertThat(diskCopies.paths().copyFile(VM, largerDisk)).hasSize(2 * MIB);
+        assertThat(readByte(diskCopies.paths().copyFile(VM, largerDisk), 0)).isZero();
+        assertThat(readByte(setAsideFile(), 0)).isEqualTo(69);
+    }
+
+    @Test
+    void syncSetsAsideDisksOfFormerVmWithSameName() throws IOException {
+        simulateGuestRun(69, disk("a"));
+        diskCopies.prepareForSync(spec(disk("a")), NEXT_EPOCH, new DiskHistory(EPOCH, true), true);
+        assertThat(readByte(diskCopies.paths().copyFile(VM, disk("a")), 0)).isZero();
+        assertThat(readByte(setAsideFile(), 0)).isEqualTo(69);
+        // Its own is filled anew.
+        diskCopies.prepareForSync(spec(disk("a")), NEXT_EPOCH.next(), new DiskHistory(EPOCH, true), true);
+        assertThat(dir.resolve("data/legs").toFile().list()).hasSize(2);
+    }
+
+    /** It may be the last one there is. */
+    @Test
+    void setsAsideIncompleteCopyOfFormerVm() throws IOException {
+        diskCopies.prepareForSync(spec(disk("a")), EPOCH, DiskHistory.HAS_RUN, true);
+        diskCopies.prepareForStart(spec(disk("a")), NEXT_EPOCH, RECREATED_VM_HISTORY);
+        assertThat(setAsideFile()).hasSize(MIB);
+        assertThat(setAsideDirectory().toFile().list())
+                .containsExactlyInAnyOrder("a.raw", "mark.json", "since.json");
+    }
+
+    /** An earlier Belay did not note whose they are; the next start does. */
+    @Test
+    void setsAsideCopyCreatedByOlderRelease() throws IOException {
+        simulateGuestRun(73, disk("a"));
+        Files.delete(dir.resolve("data/legs/web/since.json"));
+        diskCopies.prepareForStart(spec(disk("a")), EPOCH, DiskHistory.HAS_RUN);
+        diskCopies.prepareForSync(spec(disk("a")), NEXT_EPOCH, new DiskHistory(EPOCH, true), true);
+        assertThat(readByte(setAsideFile(), 0)).isEqualTo(73);
+    }
+
+    /** Overlays name what is below them by its path, where another disk is soon. */
+    @Test
+    void mergesOverlaysBeforeSettingCopyAside() throws IOException {
+        var spec = spec(disk("a"));
+        diskCopies.prepareForSync(spec, EPOCH, DiskHistory.HAS_RUN, true);
+        writeBlock(diskCopies.paths().activeOverlay(VM, disk("a"), EPOCH), 0, 71);
+        diskCopies.markSynced(VM, EPOCH);
+        diskCopies.markOverlaid(VM, EPOCH, List.of("a"));
+        diskCopies.prepareForStart(spec, NEXT_EPOCH, RECREATED_VM_HISTORY);
+        assertThat(readByte(setAsideFile(), 0)).isEqualTo(71);
+    }
+
+    /** What cannot be made whole keeps nobody waiting, and reaches into nobody's disk. */
+    @Test
+    void setsCopyAsideUnmergedWhenOverlayIsMissing() throws IOException {
+        var spec = spec(disk("a"), disk("b"));
+        diskCopies.prepareForSync(spec, EPOCH, DiskHistory.HAS_RUN, true);
+        writeBlock(diskCopies.paths().activeOverlay(VM, disk("b"), EPOCH), 0, 74);
+        diskCopies.markSynced(VM, EPOCH);
+        diskCopies.markOverlaid(VM, EPOCH, List.of("a", "b"));
+        Files.delete(diskCopies.paths().hiddenOverlay(VM, disk("a"), EPOCH));
+        diskCopies.prepareForStart(spec, NEXT_EPOCH, RECREATED_VM_HISTORY);
+        assertThat(readByte(diskCopies.paths().copyFile(VM, disk("b")), 0)).isZero();
+        for (var overlay : List.of("b.active.e8.qcow2", "b.hidden.e8.qcow2")) {
+            runQemuImg("commit", "-q", "-d", "-f", "qcow2", setAsideDirectory().resolve(overlay).toString());
+        }
+        assertThat(readByte(setAsideDirectory().resolve("b.raw"), 0)).isEqualTo(74);
+        assertThat(readByte(diskCopies.paths().copyFile(VM, disk("b")), 0)).isZero();
+    }
+
+    /** Nor does one fill the disk with copies that no guest has written to. */
+    @ParameterizedTest
+    @ValueSource(longs = {0, 8})
+    void discardsUnusedCopyFromFailedFirstStart(long formerVmEpoch) throws IOException {
+        diskCopies.prepareForStart(spec(disk("a")), EPOCH, DiskHistory.NONE);
+        Files.writeString(diskCopies.paths().copyFile(VM, disk("a")), "half an image");
+        diskCopies.prepareForStart(spec(disk("a")), NEXT_EPOCH, new DiskHistory(new Epoch(formerVmEpoch), false));
+        assertThat(diskCopies.paths().copyFile(VM, disk("a"))).hasSize(MIB);
+        assertThat(dir.resolve("data/legs").toFile().list()).containsExactly("web");
+    }
+
+    /** Its image would be an older state of it, and would be copied over the newest one. */
+    @Test
+    void doesNotRecreateMissingDiskOfVmThatHasRun() throws IOException {
+        simulateGuestRun(70, disk("a"));
+        Files.delete(diskCopies.paths().copyFile(VM, disk("a")));
+        assertThatThrownBy(() -> diskCopies.prepareForStart(spec(disk("a")), EPOCH.next(), DiskHistory.HAS_RUN))
+                .hasMessageContaining("is missing from")
+                .hasMessageContaining("data/legs/web/a.raw");
+        assertThat(diskCopies.paths().copyFile(VM, disk("a"))).doesNotExist();
+    }
+
+    /** Whose answer was lost: its guest may have written. */
+    @Test
+    void keepsDiskWhenFirstStartMayHaveSucceeded() throws IOException {
+        simulateGuestRun(72, disk("a"));
+        diskCopies.prepareForStart(spec(disk("a")), NEXT_EPOCH, DiskHistory.NONE);
+        assertThat(readByte(diskCopies.paths().copyFile(VM, disk("a")), 0)).isEqualTo(72);
+    }
+
+    /** The journal's voter may live on the same disk, and needs room. */
+    @Test
+    void rejectsImageThatExceedsFreeSpace() throws IOException {
+        var data = dir.resolve("data.raw");
+        Files.write(data, "four MiB".repeat(MIB / 2).getBytes(StandardCharsets.US_ASCII));
+        // Much smaller itself.
+        var image = dir.resolve("image.qcow2");
+        runQemuImg("convert", "-c", "-O", "qcow2", data.toString(), image.toString());
+        assertThat(image.toFile().length()).isLessThan(MIB);
+        var disk = new DiskSpec("a", DiskKind.MIRRORED, Optional.of(image.toString()), "qcow2", 1);
+        var mountPoint = Files.createDirectories(dir.resolve("data/legs")).toString();
+        run("mount", "-t", "tmpfs", "-o", "size=2m", "small", mountPoint);
+        try {
+            assertThatThrownBy(() -> diskCopies.prepareForStart(spec(disk), EPOCH, DiskHistory.NONE))
+                    .hasMessageContaining("needs 4 MiB for a copy")
+                    .hasMessageContaining("Free up space");
+            assertThat(dir.resolve("data/legs/web").toFile().list())
+                    .containsExactlyInAnyOrder("since.json", "mark.json");
+        } finally {
+            run("umount", mountPoint);
+        }
+    }
+
+    /** A size in bytes where MiB are meant is so large. */
+    @Test
+    void rejectsDiskLargerThanMaximumFileSize() throws IOException {
+        var image = dir.resolve("ext4.img");
+        runQemuImg("create", "-q", "-f", "raw", image.toString(), "64M");
+        var mountPoint = Files.createDirectories(diskCopies.paths().root()).toString();
+        run("mkfs.ext4", "-q", "-b", "4096", image.toString());
+        run("mount", "-o", "loop", image.toString(), mountPoint);
+        try {
+            var space = new DiskCopySpace(settings);
+            var hugeDisk = new DiskSpec("a", DiskKind.MIRRORED, Optional.empty(), "raw", 64 << 20);
+            assertThat(space.checkCapacity(VM, hugeDisk))
+                    .isInstanceOf(DiskCopySpace.Insufficient.class)
+                    .asString()
+                    .contains("is 64 TiB", "file size of 15.9 TiB");
+            assertThatThrownBy(() -> diskCopies.prepareForStart(spec(hugeDisk), EPOCH, DiskHistory.NONE))
+                    .hasMessageContaining("file size of 15.9 TiB");
+
+            var overcommittedDisk = new DiskSpec("a", DiskKind.MIRRORED, Optional.empty(), "raw", 1024);
+            assertThat(space.checkCapacity(VM, overcommittedDisk))
+                    .isInstanceOf(DiskCopySpace.Overcommitted.class)
+                    .asString()
+                    .contains("grow to 1 GiB");
+            assertThat(space.checkCapacity(VM, disk("b"))).isEqualTo(new DiskCopySpace.Sufficient());
+            assertThat(Files.list(Path.of(mountPoint))).allMatch(file -> !file.toFile().isHidden());
+        } finally {
+            run("umount", mountPoint);
+        }
+    }
+
+    /** ZFS has them by default; XFS can be told to, from Linux 6.12 on. */
+    @Test
+    void supportsFileSystemWithLargeBlocks() throws IOException {
+        var image = dir.resolve("large-blocks.img");
+        try (var file = new RandomAccessFile(image.toFile(), "rw")) {
+            file.setLength(400L * MIB);
+        }
+        var mountPoint = Files.createDirectories(dir.resolve("large-blocks"));
+        assumeThat(tryRun("mkfs.xfs", "-q", "-b", "size=64k", image.toString())).isTrue();
+        assumeThat(tryRun("mount", "-o", "loop", image.toString(), mountPoint.toString())).isTrue();
+        try {
+            assertThat(DiskSensor.writeProblem(mountPoint)).isEmpty();
+            var copyFile = Files.write(mountPoint.resolve("root.raw"), new byte[] {1});
+            assertThat(DiskChecksums.of(copyFile, 5, (_, _) -> {}).diskSize()).isEqualTo(1);
+        } finally {
+            run("umount", mountPoint.toString());
+        }
+    }
+
+    private static boolean tryRun(String... command) {
+        return Tool.run(Duration.ofSeconds(20), List.of(command)).isSuccess();
+    }
+
+    private static void run(String... command) {
+        assertThat(Tool.run(Duration.ofSeconds(30), List.of(command)).isSuccess()).isTrue();
+    }
+
+    @Test
+    void firstStartCopiesImageAndExtendsItSparsely() throws IOException {
+        var image = dir.resolve("image.qcow2");
+        runQemuImg("create", "-q", "-f", "qcow2", image.toString(), "1M");
+        writeBlock(image, 4096, 67);
+        var disk = new DiskSpec("a", DiskKind.MIRRORED, Optional.of(image.toString()), "qcow2", 64);
+        diskCopies.prepareForStart(spec(disk), EPOCH, DiskHistory.NONE);
+        var copyFile = diskCopies.paths().copyFile(VM, disk);
+        assertThat(readByte(copyFile, 4096)).isEqualTo(67);
+        assertThat(copyFile).hasSize(64 * MIB);
+        // Sparse: what the image does not hold takes no room.
+        assertThat(512 * allocatedBlocks(copyFile)).isLessThan(2L * MIB);
+        diskCopies.markInUse(VM);
+        Files.delete(image);
+        diskCopies.prepareForStart(spec(disk), EPOCH, DiskHistory.HAS_RUN);
+    }
+
+    private static long allocatedBlocks(Path file) {
+        var result = Tool.run(Duration.ofSeconds(30), List.of("stat", "-c", "%b", file.toString()));
+        return Long.parseLong(result.output().strip());
+    }
+
+    private static final DiskSpec ROOT_DISK = disk("a");
+    private static final DiskSpec DATA_DISK = disk("b");
+
+    /** Its guest has run with ROOT; DATA came later. */
+    private static final DiskHistory HISTORY_WITH_ADDED_DISK = DiskHistory.HAS_RUN.withDisks(List.of("b"), List.of());
+
+    private int firstByte(DiskSpec disk) throws IOException {
+        return readByte(diskCopies.paths().copyFile(VM, disk), 0);
+    }
+
+    private void writeFirstByte(DiskSpec disk, int value) throws IOException {
+        try (var file = new RandomAccessFile(diskCopies.paths().copyFile(VM, disk).toFile(), "rw")) {
+            file.write(value);
+        }
+    }
+
+    @Test
+    void createsAddedDiskAndKeepsExistingDisks() throws IOException {
+        simulateGuestRun(65, ROOT_DISK);
+        diskCopies.prepareForStart(spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH, HISTORY_WITH_ADDED_DISK);
+        assertThat(firstByte(ROOT_DISK)).isEqualTo(65);
+        assertThat(firstByte(DATA_DISK)).isZero();
+
+        // Not used yet: made anew, from what its image is by then.
+        writeFirstByte(DATA_DISK, 66);
+        diskCopies.prepareForStart(spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH.next(), HISTORY_WITH_ADDED_DISK);
+        assertThat(firstByte(DATA_DISK)).isZero();
+
+        // A guest may have written to it, though nobody knows for certain.
+        diskCopies.markInUse(VM);
+        writeFirstByte(DATA_DISK, 66);
+        diskCopies.prepareForStart(spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH.next().next(), HISTORY_WITH_ADDED_DISK);
+        assertThat(firstByte(DATA_DISK)).isEqualTo(66);
+        assertThat(firstByte(ROOT_DISK)).isEqualTo(65);
+    }
+
+    /** One that is lost is no new one. */
+    @Test
+    void doesNotRecreateMissingAddedDiskAfterUse() throws IOException {
+        simulateGuestRun(65, ROOT_DISK);
+        diskCopies.prepareForStart(spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH, HISTORY_WITH_ADDED_DISK);
+        diskCopies.markInUse(VM);
+        Files.delete(diskCopies.paths().copyFile(VM, DATA_DISK));
+        assertThatThrownBy(() -> diskCopies.prepareForStart(spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH.next(), DiskHistory.HAS_RUN))
+                .hasMessageContaining("'b' of web is missing");
+    }
+
+    @Test
+    void growsDiskAtNextStartAndKeepsData() throws IOException {
+        simulateGuestRun(65, ROOT_DISK);
+        var largerDisk = new DiskSpec("a", DiskKind.MIRRORED, Optional.empty(), "raw", 3);
+        diskCopies.prepareForStart(spec(largerDisk), NEXT_EPOCH, DiskHistory.HAS_RUN);
+        assertThat(diskCopies.paths().copyFile(VM, largerDisk)).hasSize(3 * MIB);
+        assertThat(firstByte(largerDisk)).isEqualTo(65);
+        // Never the other way round.
+        diskCopies.prepareForStart(spec(ROOT_DISK), NEXT_EPOCH.next(), DiskHistory.HAS_RUN);
+        assertThat(diskCopies.paths().copyFile(VM, largerDisk)).hasSize(3 * MIB);
+    }
+
+    /** It was taken away from the VM, whose second copy is made here now. */
+    @Test
+    void syncMergesLeftoverOverlaysOfDetachedDisk() throws IOException {
+        diskCopies.prepareForSync(spec(ROOT_DISK, DATA_DISK), EPOCH, DiskHistory.HAS_RUN, true);
+        writeBlock(diskCopies.paths().activeOverlay(VM, DATA_DISK, EPOCH), 0, 71);
+        diskCopies.markSynced(VM, EPOCH);
+        diskCopies.markOverlaid(VM, EPOCH, List.of("a", "b"));
+        diskCopies.prepareForSync(spec(ROOT_DISK), NEXT_EPOCH, DiskHistory.HAS_RUN, true);
+        assertThat(firstByte(DATA_DISK)).isEqualTo(71);
+    }
+
+    /** The heir comes after another VM of that name, for which the disks were set aside. */
+    @Test
+    void restoresInheritedDisksThatWereSetAside() throws IOException {
+        simulateGuestRun(65, ROOT_DISK);
+        diskCopies.prepareForStart(spec(ROOT_DISK), NEXT_EPOCH, RECREATED_VM_HISTORY);
+        diskCopies.markInUse(VM);
+        writeFirstByte(ROOT_DISK, 66);
+
+        var inheritingHistory =
+                new DiskHistory(
+                        NEXT_EPOCH,
+                        true,
+                        List.of(new DiskHistory.EpochRange(Epoch.NONE, EPOCH)),
+                        List.of(),
+                        List.of(),
+                        Optional.empty());
+        diskCopies.prepareForStart(spec(ROOT_DISK), NEXT_EPOCH.next(), inheritingHistory);
+        assertThat(firstByte(ROOT_DISK)).isEqualTo(65);
+        assertThat(readByte(dir.resolve("data/legs/web.before-e10/a.raw"), 0)).isEqualTo(66);
+        // And again: it is its own from then on.
+        diskCopies.prepareForStart(spec(ROOT_DISK), NEXT_EPOCH.next().next(), inheritingHistory);
+        assertThat(firstByte(ROOT_DISK)).isEqualTo(65);
+    }
+
+    /** Also when whoever did that died in the middle. */
+    @ParameterizedTest
+    @ValueSource(strings = {"web", "shop.before-e1.of-web"})
+    void vmWithDifferentNameInheritsDisks(String directoryName) throws IOException {
+        simulateGuestRun(65, ROOT_DISK);
+        diskCopies.markSynced(VM, EPOCH);
+        var copiesRoot = dir.resolve("data/legs");
+        if (!directoryName.equals("web")) {
+            Files.move(copiesRoot.resolve("web"), copiesRoot.resolve(directoryName));
+        }
+        var newVmName = new VmName("shop");
+        var orphanedDisks =
+                new OrphanedDisks(
+                        List.of(ROOT_DISK), Set.of(), List.of(new DiskHistory.EpochRange(Epoch.NONE, EPOCH)), false);
+        var spec = VmSpec.of(newVmName, 64).withDisks(List.of(ROOT_DISK));
+        var firstEpoch = new Epoch(1);
+        diskCopies.prepareForStart(spec, firstEpoch, DiskHistory.NONE.inheritingFrom(VM, orphanedDisks));
+        assertThat(readByte(diskCopies.paths().copyFile(newVmName, ROOT_DISK), 0)).isEqualTo(65);
+        assertThat(copiesRoot.toFile().list()).containsExactly("shop");
+        // Its own from then on, in its own epochs.
+        diskCopies.prepareForStart(spec, firstEpoch.next(), DiskHistory.HAS_RUN);
+        diskCopies.prepareForSync(spec, firstEpoch.next().next(), DiskHistory.HAS_RUN, false);
+    }
+
+    @Test
+    void inventoryListsFilesAndRemovesThemWithTheirMarkers() throws IOException {
+        simulateGuestRun(65, ROOT_DISK);
+        diskCopies.prepareForStart(spec(ROOT_DISK), NEXT_EPOCH, RECREATED_VM_HISTORY);
+        diskCopies.markInUse(VM);
+        var inventory = new DiskCopyInventory(settings);
+
+        var files = inventory.listAll();
+        assertThat(files).extracting(DiskFile::movedAside).containsExactly(false, true);
+        assertThat(files).allMatch(file -> file.vm().equals(VM) && file.complete());
+        assertThat(files)
+                .extracting(DiskFile::firstEpoch)
+                .containsExactly(Optional.of(NEXT_EPOCH), Optional.of(EPOCH));
+
+        inventory.remove(files.getLast());
+        inventory.remove(files.getLast());
+        assertThat(dir.resolve("data/legs").toFile().list()).containsExactly("web");
+    }
+
+    /** It was listed before another VM began there. */
+    @Test
+    void refusesToRemoveFileThatNowBelongsToAnotherVm() throws IOException {
+        simulateGuestRun(65, ROOT_DISK);
+        var inventory = new DiskCopyInventory(settings);
+        var staleEntry = inventory.listAll().getFirst();
+        diskCopies.prepareForStart(spec(ROOT_DISK), NEXT_EPOCH, RECREATED_VM_HISTORY);
+        assertThatThrownBy(() -> inventory.remove(staleEntry)).hasMessageContaining("another VM");
+    }
+}

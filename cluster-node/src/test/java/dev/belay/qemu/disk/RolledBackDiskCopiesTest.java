@@ -1,0 +1,74 @@
+package dev.belay.qemu.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.belay.decision.DiskHistory;
+import dev.belay.model.Epoch;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A server that was set back to an earlier state has older disks than the journal knows. */
+class RolledBackDiskCopiesTest {
+    private static final VmName VM = PreviousClusterDisksTest.VM;
+    private static final VmSpec SPEC = PreviousClusterDisksTest.SPEC;
+
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    @SuppressWarnings("NullAway.Init")
+    private DiskCopyFiles diskCopies;
+
+    @BeforeEach
+    void createOutdatedCopies() throws IOException {
+        diskCopies = new DiskCopyFiles(FormerVmDisksTest.settings(dir));
+        diskCopies.prepareForStart(SPEC, new Epoch(1), DiskHistory.NONE);
+        diskCopies.markInUse(VM);
+        diskCopies.markAllOutdated();
+    }
+
+    @Test
+    void startFailsButCanBeRetriedOnAnotherServer() {
+        assertThatThrownBy(() -> diskCopies.prepareForStart(SPEC, new Epoch(2), DiskHistory.HAS_RUN))
+                .isInstanceOfSatisfying(
+                        HypervisorException.class,
+                        e -> assertThat(e.isRetryableElsewhere()).isTrue())
+                .hasMessageContaining("rolled back");
+    }
+
+    @Test
+    void copiesAreUsableAgainAfterResync() throws IOException {
+        assertThat(diskCopies.prepareForSync(SPEC, new Epoch(2), DiskHistory.HAS_RUN, false))
+                .as("what they hold already, so that it need not be copied")
+                .isEmpty();
+        diskCopies.markSynced(VM, new Epoch(2));
+        diskCopies.prepareForStart(SPEC, new Epoch(3), DiskHistory.HAS_RUN);
+    }
+
+    /** The operator may know that there are no newer ones. */
+    @Test
+    void deletingRollbackMarkerAllowsStart() throws IOException {
+        Files.delete(diskCopies.paths().rollbackFile(VM));
+        diskCopies.prepareForStart(SPEC, new Epoch(2), DiskHistory.HAS_RUN);
+    }
+
+    /** They may have been set aside when the backup was made, and an heir took them since. */
+    @Test
+    void inheritingVmCannotStartFromRolledBackCopies() throws IOException {
+        var spec = VmSpec.of(new VmName("heir"), 64).withDisks(SPEC.disks());
+        var inheritance = new DiskHistory.Inheritance(VM, List.of(new DiskHistory.EpochRange(Epoch.NONE, new Epoch(1))));
+        var history = new DiskHistory(Epoch.NONE, true, List.of(), List.of(), List.of(), Optional.of(inheritance));
+        assertThatThrownBy(() -> diskCopies.prepareForStart(spec, new Epoch(5), history))
+                .hasMessageContaining("rolled back");
+    }
+}

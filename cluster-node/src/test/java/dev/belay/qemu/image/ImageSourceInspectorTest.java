@@ -1,0 +1,62 @@
+package dev.belay.qemu.image;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.belay.qemu.NoQemuSettings;
+import dev.belay.qemu.TestProgram;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * A guest can write into its raw disk what makes a VMDK of other files. Here qemu-img is a script.
+ */
+class ImageSourceInspectorTest {
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    @SuppressWarnings("NullAway.Init")
+    private Path image;
+
+    @BeforeEach
+    void writeImage() throws IOException {
+        image = Files.writeString(dir.resolve("web.raw"), "# Disk DescriptorFile\n");
+    }
+
+    private ImageSourceInspector.Source inspectWithExtent(String extent) throws IOException {
+        var settings = NoQemuSettings.create(dir, Optional.empty());
+        TestProgram.write(
+                settings.qemuImg(),
+                """
+                #!/bin/sh
+                echo '{"format": "vmdk", "virtual-size": 512, "required": 512,
+                  "format-specific": {"data": {"extents": [{"filename": "%s"}]}}}'
+                """
+                        .formatted(dir.resolve(extent)));
+        return new ImageSourceInspector(settings).inspect(image);
+    }
+
+    @Test
+    void rejectsExtentThatIsDiskOfAnotherVm() throws IOException {
+        Files.writeString(dir.resolve("db.raw"), "secret");
+
+        assertThatThrownBy(() -> inspectWithExtent("db.raw"))
+                .isInstanceOf(HypervisorException.class)
+                .hasMessageContaining("another VM's disk");
+    }
+
+    @Test
+    void acceptsEmbeddedAndSiblingVmdkExtents() throws IOException {
+        Files.writeString(dir.resolve("web-flat.vmdk"), "0123456789");
+
+        assertThat(inspectWithExtent("web-flat.vmdk").totalFileBytes()).isEqualTo(10);
+        assertThat(inspectWithExtent("web.raw").totalFileBytes()).isEqualTo(Files.size(image));
+    }
+}

@@ -1,0 +1,64 @@
+package dev.belay.qemu.network;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.belay.os.BootClock;
+import dev.belay.os.Tool;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** On this machine's kernel. Needs root. */
+@Tag("network")
+@Timeout(300)
+@Tag("smoke")
+class PacketFilterTest {
+    private static final String TABLE = "belay_gate_test";
+    private static final List<String> TAPS = List.of("blytest-gate");
+
+    private final PacketFilter filter = new PacketFilter(TABLE, Duration.ofMillis(250));
+
+    @BeforeEach
+    void setUp() {
+        Taps.create(TAPS);
+        filter.install(TAPS, false);
+    }
+
+    @AfterEach
+    void tearDown() {
+        filter.destroy();
+        Taps.delete(TAPS);
+    }
+
+    private boolean tryOpen() {
+        filter.openAndWait(TAPS, BootClock.nanos() + Duration.ofSeconds(30).toNanos());
+        var setListing =
+                Tool.run(
+                        Duration.ofSeconds(30),
+                        List.of("nft", "list", "set", "netdev", TABLE, "open"));
+        assertThat(setListing.isSuccess()).as(setListing.output()).isTrue();
+        return setListing.output().contains(TAPS.getFirst());
+    }
+
+    @Test
+    void closedTapReopensWithNextLeaseGrant() {
+        assertThat(tryOpen()).isTrue();
+        filter.closeUntilGrant(TAPS);
+        assertThat(tryOpen()).isTrue();
+    }
+
+    /** A half of a pair that lost the other: to pause it must not give it its output back. */
+    @Test
+    void mutedTapStaysClosedAfterHostPauseAndNewGrant() {
+        filter.mute(TAPS);
+        filter.closeUntilGrant(TAPS);
+        assertThatThrownBy(this::tryOpen).hasMessageContaining("Timed out opening");
+        filter.unmute(TAPS);
+        assertThat(tryOpen()).isTrue();
+    }
+}

@@ -1,0 +1,116 @@
+package dev.belay.qemu.pair;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.qemu.BareQemu;
+import dev.belay.qemu.qmp.QmpClient;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Objects;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** With QEMU's own copy-before-write, which hides such an error. Needs the BELAY_* variables. */
+@Tag("lockstep")
+class CopyBeforeWriteProbeTest {
+    private static final int MIB = 1 << 20;
+    private static final int DISK_BYTES = 16 * MIB;
+    private static final int OFFSET_NEAR_END = 15 * MIB;
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void detectsFailedCopyBeforeWrite(boolean injectError) throws IOException {
+        try (var qemu = new BareQemu(dir, "-S")) {
+            var qmp = qemu.qmp();
+            assertThat(CopyBeforeWriteProbe.isSupported(qmp)).isTrue();
+            addFile(qmp, "source");
+            addFile(qmp, "target");
+            addErrorInjector(qmp, injectError);
+            addThrottle(qmp);
+            qmp.run("blockdev-backup", backupJobArgs());
+            // What is there has to be copied first, long before its turn.
+            write(qmp, "kept", OFFSET_NEAR_END);
+            await().atMost(TIMEOUT)
+                    .until(() -> job(qmp).path("status").asText().equals("pending"));
+            assertThat(job(qmp).has("error")).isFalse();
+            assertThat(new CopyBeforeWriteProbe(qmp, "kept").isSnapshotIntact()).isEqualTo(!injectError);
+            assertThat(qmp.nodes()).doesNotContainKey("probe");
+        }
+    }
+
+    private static ObjectNode backupJobArgs() {
+        var args =
+                QmpClient.arguments()
+                        .put("job-id", "copy")
+                        .put("device", "source")
+                        .put("target", "slowed")
+                        .put("sync", "full")
+                        .put("filter-node-name", "kept")
+                        .put("on-cbw-error", "break-snapshot")
+                        .put("auto-finalize", false)
+                        .put("auto-dismiss", false);
+        // With more workers the copy would have begun with all of so small a disk at once.
+        args.putObject("x-perf").put("max-workers", 1);
+        return args;
+    }
+
+    private static JsonNode job(PairQmp qmp) throws IOException {
+        return Objects.requireNonNull(qmp.jobs().get("copy"));
+    }
+
+    private void addFile(PairQmp qmp, String name) throws IOException {
+        var bytes = new byte[DISK_BYTES];
+        Arrays.fill(bytes, (byte) name.charAt(0));
+        qmp.run(
+                "blockdev-add",
+                blockNodeOptions("file", name)
+                        .put("filename", Files.write(dir.resolve(name), bytes).toString()));
+    }
+
+    private static void addErrorInjector(PairQmp qmp, boolean injectError) {
+        var blkdebugOptions = blockNodeOptions("blkdebug", "errors").put("image", "target");
+        if (injectError) {
+            blkdebugOptions.putArray("inject-error")
+                    .addObject()
+                    .put("event", "none")
+                    .put("iotype", "write")
+                    .put("sector", OFFSET_NEAR_END / 512)
+                    .put("once", true);
+        }
+        qmp.run("blockdev-add", blkdebugOptions);
+    }
+
+    /** Or the copy would be over before anything is written. */
+    private static void addThrottle(PairQmp qmp) {
+        var group = QmpClient.arguments().put("qom-type", "throttle-group").put("id", "slow");
+        group.putObject("limits").put("bps-write", DISK_BYTES / 2);
+        qmp.run("object-add", group);
+        qmp.run(
+                "blockdev-add",
+                blockNodeOptions("throttle", "slowed").put("throttle-group", "slow").put("file", "errors"));
+    }
+
+    private static ObjectNode blockNodeOptions(String driver, String name) {
+        return QmpClient.arguments().put("driver", driver).put("node-name", name);
+    }
+
+    private static void write(PairQmp qmp, String blockNodeName, int offset) {
+        qmp.run(
+                "human-monitor-command",
+                QmpClient.arguments()
+                        .put("command-line", "qemu-io %s \"write %d 64k\"".formatted(blockNodeName, offset)));
+    }
+}

@@ -1,0 +1,116 @@
+package dev.belay.qemu.replica;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+
+/** Answers at a socket as a guest agent does, and notes what it is told. */
+final class FakeGuestAgent implements AutoCloseable {
+    private static final ObjectMapper JSON = new ObjectMapper();
+
+    final List<String> commands = new CopyOnWriteArrayList<>();
+
+    /** The times that its clock was set to. */
+    final List<Instant> clockUpdates = new CopyOnWriteArrayList<>();
+
+    volatile boolean isFrozen;
+    volatile boolean refusesToFreeze;
+    volatile boolean refusesToThaw;
+    volatile boolean refusesToSetTime;
+
+    /** Runs just before it answers that it has set the clock. */
+    volatile Runnable onSetTime = () -> {};
+
+    volatile Runnable onFreeze = () -> {};
+
+    /** What its clock shows. */
+    volatile Instant guestTime = Instant.EPOCH;
+
+    private final ServerSocketChannel socket;
+
+    FakeGuestAgent(Path socketPath) throws IOException {
+        socket = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
+        socket.bind(UnixDomainSocketAddress.of(socketPath));
+        Thread.ofPlatform().daemon().start(this::serve);
+    }
+
+    private void serve() {
+        try {
+            while (true) {
+                try (var connection = socket.accept();
+                        var reader =
+                                new BufferedReader(
+                                        new InputStreamReader(
+                                                Channels.newInputStream(connection),
+                                                StandardCharsets.UTF_8))) {
+                    for (var line = reader.readLine(); line != null; line = reader.readLine()) {
+                        var reply = handle(JSON.readTree(line)) + "\n";
+                        connection.write(ByteBuffer.wrap(reply.getBytes(StandardCharsets.UTF_8)));
+                    }
+                }
+            }
+        } catch (IOException e) {
+            assertThat(socket.isOpen()).as("%s", e).isFalse();
+        }
+    }
+
+    private String handle(JsonNode request) {
+        var command = request.path("execute").asText();
+        commands.add(command);
+        return switch (command) {
+            case "guest-sync" -> successReply(request.at("/arguments/id").asLong());
+            case "guest-fsfreeze-freeze" -> {
+                onFreeze.run();
+                isFrozen = !refusesToFreeze;
+                yield refusesToFreeze ? errorReply("no such disk") : successReply(1);
+            }
+            case "guest-fsfreeze-thaw" -> {
+                if (refusesToThaw) {
+                    yield errorReply("disabled");
+                }
+                isFrozen = false;
+                yield successReply(1);
+            }
+            case "guest-fsfreeze-status" ->
+                    "{\"return\": \"%s\"}".formatted(isFrozen ? "frozen" : "thawed");
+            case "guest-get-time" -> successReply(Duration.between(Instant.EPOCH, guestTime).toNanos());
+            case "guest-set-time" -> {
+                if (refusesToSetTime) {
+                    yield errorReply("disabled");
+                }
+                onSetTime.run();
+                clockUpdates.add(Instant.EPOCH.plusNanos(request.at("/arguments/time").asLong()));
+                yield successReply(1);
+            }
+            default -> errorReply("what?");
+        };
+    }
+
+    private static String successReply(long result) {
+        return "{\"return\": %d}".formatted(result);
+    }
+
+    private static String errorReply(String description) {
+        return "{\"error\": {\"desc\": \"%s\"}}".formatted(description);
+    }
+
+    @Override
+    public void close() throws IOException {
+        socket.close();
+    }
+}

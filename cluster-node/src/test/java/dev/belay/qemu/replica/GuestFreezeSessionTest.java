@@ -1,0 +1,147 @@
+package dev.belay.qemu.replica;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.belay.os.Await;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicLong;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Whatever becomes of who froze them, a guest's file systems are thawed. Its agent is played. */
+@Timeout(300)
+class GuestFreezeSessionTest {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final Duration LONG_TIMEOUT = Duration.ofMinutes(10);
+
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    @SuppressWarnings("NullAway.Init")
+    private Replica replica;
+
+    @SuppressWarnings("NullAway.Init")
+    private Process dummyProcess;
+
+    @SuppressWarnings("NullAway.Init")
+    private FakeGuestAgent agent;
+
+    @BeforeEach
+    void setUp() throws IOException {
+        var fixture = new RunningReplicaFixture(dir);
+        dummyProcess = new ProcessBuilder("sleep", "1000").start();
+        replica = fixture.createReplica(dummyProcess.pid(), true);
+        agent = new FakeGuestAgent(fixture.files().agentSocket());
+    }
+
+    @AfterEach
+    void tearDown() throws IOException {
+        replica.connections().detach();
+        agent.close();
+        dummyProcess.destroyForcibly();
+    }
+
+    @Test
+    void thawsWhenSessionIsClosed() throws IOException {
+        var session = GuestFreezeSession.begin(replica, LONG_TIMEOUT, LONG_TIMEOUT);
+        assertThat(agent.isFrozen).isTrue();
+        assertThatThrownBy(() -> GuestFreezeSession.begin(replica, LONG_TIMEOUT, LONG_TIMEOUT))
+                .isInstanceOf(HypervisorException.class)
+                .hasMessageContaining("another backup");
+        assertThat(agent.isFrozen).as("another try thaws nothing").isTrue();
+
+        session.close();
+
+        assertThat(session.read()).isEmpty();
+        awaitThawed();
+        Awaitility.await().atMost(TIMEOUT).until(() -> !replica.isFreezeInProgress());
+        GuestFreezeSession.begin(replica, LONG_TIMEOUT, LONG_TIMEOUT).close();
+        awaitThawed();
+    }
+
+    /** Whoever froze them hangs, or the network between is cut. */
+    @Test
+    void thawsAfterMaximumFreezeDuration() throws IOException {
+        var session = GuestFreezeSession.begin(replica, LONG_TIMEOUT, Duration.ofMillis(1));
+
+        assertThat(session.read()).isEmpty();
+
+        awaitThawed();
+    }
+
+    /** Windows may take longer to freeze than it is then kept frozen. */
+    @Test
+    void measuresFreezeDurationFromAgentReply() throws IOException {
+        var maxFreezeDuration = Duration.ofMillis(200);
+        var repliedAtNanos = new AtomicLong();
+        agent.onFreeze =
+                () -> {
+                    Await.sleepMillis(2 * maxFreezeDuration.toMillis());
+                    repliedAtNanos.set(System.nanoTime());
+                };
+
+        assertThat(GuestFreezeSession.begin(replica, LONG_TIMEOUT, maxFreezeDuration).read()).isEmpty();
+
+        assertThat(System.nanoTime() - repliedAtNanos.get()).isGreaterThanOrEqualTo(maxFreezeDuration.toNanos());
+    }
+
+    /** Some of them may be frozen all the same. */
+    @Test
+    void thawsWhenAgentRefusesToFreeze() {
+        agent.refusesToFreeze = true;
+
+        assertThatThrownBy(() -> GuestFreezeSession.begin(replica, LONG_TIMEOUT, LONG_TIMEOUT))
+                .hasMessageContaining("request refused");
+
+        Awaitility.await()
+                .atMost(TIMEOUT)
+                .until(() -> agent.commands.contains("guest-fsfreeze-thaw"));
+    }
+
+    /** On some systems the agent may do neither. */
+    @Test
+    void stopsRetryingWhenAgentRefusesFreezeAndThaw() {
+        agent.refusesToFreeze = true;
+        agent.refusesToThaw = true;
+
+        assertThatThrownBy(() -> GuestFreezeSession.begin(replica, LONG_TIMEOUT, LONG_TIMEOUT))
+                .hasMessageContaining("request refused");
+
+        Awaitility.await().atMost(TIMEOUT).until(() -> !replica.isFreezeInProgress());
+    }
+
+    /** Or the guest has come from another server meanwhile. */
+    @Test
+    void thawsGuestLeftFrozenByPreviousNodeProcess() {
+        agent.isFrozen = true;
+
+        new GuestClock(replica).start();
+
+        awaitThawed();
+    }
+
+    @Test
+    void clockCorrectionDoesNotThawDuringActiveSession() throws IOException {
+        try (var _ = GuestFreezeSession.begin(replica, LONG_TIMEOUT, LONG_TIMEOUT)) {
+            new GuestClock(replica).start();
+
+            Awaitility.await()
+                    .atMost(TIMEOUT)
+                    .until(() -> agent.commands.contains("guest-fsfreeze-status"));
+            assertThat(agent.commands).doesNotContain("guest-fsfreeze-thaw");
+        }
+    }
+
+    private void awaitThawed() {
+        Awaitility.await().atMost(TIMEOUT).until(() -> !agent.isFrozen);
+    }
+}

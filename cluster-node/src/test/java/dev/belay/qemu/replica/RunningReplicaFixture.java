@@ -1,0 +1,87 @@
+package dev.belay.qemu.replica;
+
+import dev.belay.model.Epoch;
+import dev.belay.model.Incarnation;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.qemu.NoQemuSettings;
+import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.network.PacketFilter;
+import dev.belay.qemu.replica.Manifest.WatchedProcess;
+import dev.belay.replica.ReplicaEvent;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.stream.Stream;
+
+/** A replica that runs already, whose QEMU is any process, and what it tells. */
+final class RunningReplicaFixture {
+    private static final RunRight RUN_RIGHT =
+            new RunRight(
+                    new VmName("web"), new Epoch(7), new ServerName("alpha"), new Incarnation(1));
+
+    private final Path dir;
+    private final ReplicaFiles files;
+    private final BlockingQueue<ReplicaEvent> events = new LinkedBlockingQueue<>();
+
+    RunningReplicaFixture(Path dir) throws IOException {
+        this.dir = dir;
+        this.files = ReplicaFiles.of(dir, RUN_RIGHT.vm(), RUN_RIGHT.epoch());
+        Files.createDirectories(files.dir());
+    }
+
+    ReplicaFiles files() {
+        return files;
+    }
+
+    BlockingQueue<ReplicaEvent> events() {
+        return events;
+    }
+
+    static String statusQuery(int id) {
+        return "{\"sent\":{\"execute\":\"query-status\",\"id\":%d}}".formatted(id);
+    }
+
+    static String statusReply(String status, int id) {
+        return "{\"received\":{\"return\":{\"status\":\"%s\",\"running\":%b},\"id\":%d}}"
+                .formatted(status, status.equals("running"), id);
+    }
+
+    /** What is said after the greetings. */
+    static List<String> qmpScript(String... lines) {
+        return Stream.concat(
+                        Stream.of(
+                                "{\"received\":{\"QMP\":{\"capabilities\":[]}}}",
+                                "{\"sent\":{\"execute\":\"qmp_capabilities\",\"id\":1}}",
+                                "{\"received\":{\"return\":{},\"id\":1}}"),
+                        Stream.of(lines))
+                .toList();
+    }
+
+    Replica createReplica(long pid) throws IOException {
+        return createReplica(pid, false);
+    }
+
+    Replica createReplica(long pid, boolean hasGuestAgent) throws IOException {
+        var spec = VmSpec.of(RUN_RIGHT.vm(), 64).withPriority(0).withGuestAgent(hasGuestAgent);
+        var process = ProcessId.of(pid).orElseThrow();
+        var manifest =
+                Manifest.starting(RUN_RIGHT, spec, List.of(), List.of())
+                        .withQemu(new WatchedProcess(process, process))
+                        .toRunning();
+        var settings = NoQemuSettings.create(dir, Optional.empty());
+        var cleaner =
+                new ReplicaCleaner(
+                        new PacketFilter("belay_test", Duration.ofMillis(250)),
+                        new DiskCopyFiles(settings),
+                        settings.runDir());
+        return new Replica(manifest, files, cleaner, events::add);
+    }
+}

@@ -1,0 +1,22 @@
+package dev.belay.qemu.replica;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.os.Tool;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** The leash keeps its promises. Each of them is a function of deployment/leash/test.sh. */
+@Tag("failover")
+@Tag("smoke")
+class WatchdogProgramTest {
+    @Test
+    void passesShellTestSuite() {
+        var script = Path.of("../deployment/leash/test.sh").toAbsolutePath().normalize();
+        var result = Tool.run(Duration.ofMinutes(2), List.of(script.toString()));
+        assertThat(result.isSuccess()).as(result.errorMessage() + result.output()).isTrue();
+    }
+}

@@ -1,0 +1,108 @@
+package dev.belay.qemu.uplink;
+
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** One connection from the client to the guest, which answers with what it gets. */
+final class EchoTraffic implements AutoCloseable {
+    private static final int PORT = 7;
+
+    /** Several full frames. */
+    private static final int PAYLOAD_BYTES = 8000;
+
+    private static final long STALL_PROBE_MILLIS = 10;
+
+    private final ServerSocket server;
+    private final Socket client;
+    private final Thread clientThread;
+    private final AtomicLong roundTrips = new AtomicLong();
+    private final AtomicLong maxRoundTripNanos = new AtomicLong();
+
+    /** How long this machine let nobody do anything. */
+    private final AtomicLong maxStallNanos = new AtomicLong();
+
+    private volatile boolean isStopped;
+
+    EchoTraffic(UplinkTestNetwork network) {
+        server = network.threadFactory("guest").call(() -> new ServerSocket(PORT));
+        network.threadFactory("guest").newThread(this::runServer).start();
+        client =
+                network.threadFactory("lan")
+                        .call(() -> {
+                            var socket = new Socket();
+                            socket.connect(new InetSocketAddress(UplinkTestNetwork.GUEST_ADDRESS, PORT), 10_000);
+                            socket.setTcpNoDelay(true);
+                            socket.setSoTimeout(30_000);
+                            return socket;
+                        });
+        clientThread = Thread.ofPlatform().daemon().name("client").start(this::runClient);
+        Thread.ofPlatform().daemon().name("naps").start(this::measureStalls);
+    }
+
+    private void runServer() {
+        try (var connection = server.accept()) {
+            connection.setTcpNoDelay(true);
+            connection.getInputStream().transferTo(connection.getOutputStream());
+        } catch (IOException e) {
+            // The client has noticed.
+        }
+    }
+
+    private void runClient() {
+        try (client) {
+            var in = new DataInputStream(client.getInputStream());
+            var payload = new byte[PAYLOAD_BYTES];
+            while (!isStopped) {
+                var startNanos = System.nanoTime();
+                client.getOutputStream().write(payload);
+                in.readFully(payload);
+                maxRoundTripNanos.accumulateAndGet(System.nanoTime() - startNanos, Math::max);
+                roundTrips.incrementAndGet();
+                Thread.sleep(1);
+            }
+        } catch (IOException | InterruptedException e) {
+            isStopped = true;
+        }
+    }
+
+    private void measureStalls() {
+        try {
+            while (!isStopped) {
+                var startNanos = System.nanoTime();
+                Thread.sleep(STALL_PROBE_MILLIS);
+                maxStallNanos.accumulateAndGet(
+                        System.nanoTime() - startNanos - STALL_PROBE_MILLIS * 1_000_000, Math::max);
+            }
+        } catch (InterruptedException e) {
+            isStopped = true;
+        }
+    }
+
+    long roundTrips() {
+        return roundTrips.get();
+    }
+
+    boolean isConnected() {
+        return !isStopped;
+    }
+
+    /**
+     * The longest wait for an answer since this was asked last, without what the machine has to do
+     * with it: after a standstill TCP waits for up to twice as long before it tries again.
+     */
+    long takeMaxRoundTripMillis() {
+        return (maxRoundTripNanos.getAndSet(0) - 3 * maxStallNanos.getAndSet(0)) / 1_000_000;
+    }
+
+    @Override
+    public void close() throws IOException, InterruptedException {
+        isStopped = true;
+        clientThread.join(1000);
+        client.close();
+        server.close();
+    }
+}

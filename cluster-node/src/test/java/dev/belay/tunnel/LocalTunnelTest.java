@@ -1,0 +1,221 @@
+package dev.belay.tunnel;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.encryption.EncryptionState;
+import dev.belay.decision.encryption.EncryptionState.NodeKey;
+import dev.belay.model.ServerName;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeSet;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** One node's end of the tunnel, with a kernel that is played. */
+class LocalTunnelTest {
+    private static final ServerName ALPHA = new ServerName("alpha");
+    private static final ServerName BRAVO = new ServerName("bravo");
+    private static final List<ServerName> PEERS = List.of(BRAVO);
+    private static final String LOCAL_ADDRESS = "127.0.0.1";
+    private static final String PEER_ADDRESS = "127.0.0.2";
+    private static final String PEER_KEY = "B".repeat(43) + "=";
+
+    @TempDir private Path directory;
+
+    /** What the kernel was told and asked. */
+    private final List<String> commands = new ArrayList<>();
+
+    /** The device by which the kernel says that packets to the other node go. */
+    private String routeDevice = "belay0";
+
+    private boolean arePortsClosed;
+
+    private SystemTools.Result runFakeCommand(String input, List<String> command) {
+        commands.add(String.join(" ", command) + "\n" + input);
+        if (command.getFirst().equals("nft")) {
+            arePortsClosed = input.contains("chain in");
+        }
+        return new SystemTools.Result(
+                true,
+                command.contains("dump")
+                        ? "%s\t(none)\t%s:7354\t%s/32\t1700000000\t92\t92\t5\n"
+                                .formatted(PEER_KEY, PEER_ADDRESS, PEER_ADDRESS)
+                        : input.lines()
+                                .filter(line -> line.matches("route get .* from .*"))
+                                .map(line -> "%s from %s dev %s uid 0\n".formatted(PEER_ADDRESS, LOCAL_ADDRESS, routeDevice))
+                                .collect(Collectors.joining()));
+    }
+
+    private Tunnel tunnel(int port, int livenessPort) {
+        return new Tunnel(
+                new Tunnel.Settings(directory, () -> LOCAL_ADDRESS, port, livenessPort, 7360, "none"),
+                this::runFakeCommand,
+                new TunnelFirewall(
+                        this::runFakeCommand,
+                        new TunnelFirewall.Ports(
+                                () -> LOCAL_ADDRESS,
+                                new TreeSet<>(List.of(7355)),
+                                7359,
+                                new TreeSet<>(List.of(7360))),
+                        _ -> arePortsClosed));
+    }
+
+    private Tunnel tunnel() {
+        return tunnel(7354, 7357);
+    }
+
+    private void writePlan(boolean portsClosed) throws IOException {
+        new TunnelPlan(5, List.of(new TunnelPeer("bravo", PEER_ADDRESS, PEER_KEY, portsClosed)), portsClosed)
+                .write(directory.resolve("peers"));
+    }
+
+    private static EncryptionState encryptionState(Optional<NodeKey> localKey, List<ServerName> renewals) {
+        var keys = new ArrayList<>(List.of(new NodeKey(BRAVO, PEER_ADDRESS, PEER_KEY, false, false)));
+        localKey.ifPresent(keys::add);
+        return new EncryptionState(9, true, false, keys, renewals);
+    }
+
+    /** The kernel gives whoever connects, or wants any port, only higher ones. */
+    private static int freePort() {
+        while (true) {
+            int port = ThreadLocalRandom.current().nextInt(15_000, 32_000);
+            try (var _ = new ServerSocket(port, 1, InetAddress.getByName(LOCAL_ADDRESS))) {
+                return port;
+            } catch (IOException _) {
+                // Somebody has it.
+            }
+        }
+    }
+
+    private long configureCount() {
+        return commands.stream().filter(command -> command.startsWith("wg syncconf")).count();
+    }
+
+    /** As systemd-networkd does with the rules of others when it starts. */
+    @Test
+    void reconfiguresTunnelWhenRouteIsRemoved() throws IOException {
+        writePlan(true);
+        var tunnel = tunnel();
+        tunnel.start();
+        tunnel.reconcile();
+        tunnel.reconcile();
+        assertThat(configureCount()).isEqualTo(1);
+
+        routeDevice = "eth0";
+        tunnel.reconcile();
+        assertThat(configureCount()).isEqualTo(2);
+
+        routeDevice = "belay0";
+        tunnel.reconcile();
+        assertThat(configureCount()).isEqualTo(2);
+    }
+
+    /** A rule of the administrator's may lead all packets by the wire, the trial's too. */
+    @Test
+    void ignoresProbeReplyThatBypassesTunnel() throws IOException {
+        writePlan(false);
+        try (var peerSocket = new ServerSocket(0, 5, InetAddress.getByName(PEER_ADDRESS))) {
+            var tunnel = tunnel(freePort(), peerSocket.getLocalPort());
+            tunnel.start();
+            tunnel.reconcile();
+
+            routeDevice = "eth0";
+            tunnel.advance(ALPHA, encryptionState(Optional.empty(), List.of()), PEERS, true);
+            assertThat(tunnel.nodeKey(ALPHA, 1, true)).map(NodeKey::sendsEncrypted).contains(false);
+
+            routeDevice = "belay0";
+            tunnel.advance(ALPHA, encryptionState(Optional.empty(), List.of()), PEERS, true);
+            assertThat(tunnel.nodeKey(ALPHA, 1, true)).map(NodeKey::sendsEncrypted).contains(true);
+        }
+    }
+
+    /** Whoever is off for a moment has not read it, and would not hear this node any more. */
+    @Test
+    void rotatesKeyOnlyAfterPeersHadTimeToReadNextKey() throws IOException {
+        writePlan(true);
+        var tunnel = tunnel();
+        tunnel.start();
+        tunnel.advance(ALPHA, encryptionState(Optional.empty(), List.of(ALPHA)), PEERS, true);
+        var initialKey = tunnel.nodeKey(ALPHA, 1, true);
+        assertThat(initialKey.flatMap(NodeKey::nextKey)).isPresent();
+
+        var stateWithNextKey = encryptionState(initialKey, List.of());
+        for (int i = 0; i < 100; i++) {
+            tunnel.advance(ALPHA, stateWithNextKey, PEERS, i % 10 != 0);
+        }
+        assertThat(tunnel.nodeKey(ALPHA, 1, true).map(NodeKey::key))
+                .isEqualTo(initialKey.map(NodeKey::key));
+
+        for (int i = 0; i < 20; i++) {
+            tunnel.advance(ALPHA, stateWithNextKey, PEERS, true);
+        }
+        assertThat(tunnel.nodeKey(ALPHA, 1, true).map(NodeKey::key))
+                .isEqualTo(initialKey.flatMap(NodeKey::nextKey));
+    }
+
+    /** Its data folder was emptied, say, and the machine did not boot since. */
+    @Test
+    void removesLeftoverTunnelWhenNoPlanExists() {
+        arePortsClosed = true;
+
+        var tunnel = tunnel();
+        tunnel.start();
+        tunnel.reconcile();
+
+        assertThat(commands).anyMatch(command -> command.contains("link del belay0"));
+        assertThat(arePortsClosed).isFalse();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"peers", "key"})
+    void keepsPortsClosedWhenFileIsDamaged(String file) throws IOException {
+        writePlan(true);
+        Files.writeString(directory.resolve(file), "damaged");
+
+        var tunnel = tunnel();
+        tunnel.start();
+        tunnel.reconcile();
+
+        assertThat(arePortsClosed).isTrue();
+    }
+
+    @Test
+    void singleNodeEncryptsTrafficOnlyWhileEncryptionIsEnabled() {
+        var tunnel = tunnel();
+        tunnel.start();
+        tunnel.advance(ALPHA, new EncryptionState(9, true, true, List.of(), List.of()), List.of(), true);
+        assertThat(tunnel.nodeKey(ALPHA, 0, true)).map(NodeKey::sendsEncrypted).contains(true);
+
+        tunnel.advance(
+                ALPHA, new EncryptionState(10, false, false, List.of(), List.of()), List.of(), true);
+
+        assertThat(tunnel.nodeKey(ALPHA, 0, false)).map(NodeKey::sendsEncrypted).contains(false);
+    }
+
+    @Test
+    void tearDownOpensPortsAndClearsPlan() throws IOException {
+        writePlan(true);
+        var tunnel = tunnel();
+        tunnel.start();
+        tunnel.reconcile();
+        assertThat(arePortsClosed).isTrue();
+
+        tunnel.tearDown();
+        tunnel.reconcile();
+        tunnel.advance(ALPHA, encryptionState(Optional.empty(), List.of()), PEERS, true);
+
+        assertThat(arePortsClosed).isFalse();
+        assertThat(configureCount()).isEqualTo(1);
+        assertThat(TunnelPlan.read(directory.resolve("peers"))).isEqualTo(TunnelPlan.NONE);
+    }
+}

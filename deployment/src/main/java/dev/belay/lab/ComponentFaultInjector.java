@@ -1,0 +1,135 @@
+package dev.belay.lab;
+
+import dev.belay.lab.ComponentFault.Component;
+import java.nio.file.Files;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+
+/** Breaks single parts of a lab's nodes, and mends them. */
+final class ComponentFaultInjector {
+    private final LabHandle lab;
+    private final LabDisks disks;
+
+    ComponentFaultInjector(LabHandle lab) {
+        this.lab = lab;
+        this.disks = lab.disks();
+    }
+
+    /**
+     * @return just before it fails
+     */
+    Instant fail(String node, ComponentFault fault) {
+        lab.requirePoweredOn(node);
+        var markers = lab.faultMarkers(node);
+        synchronized (markers.lockFor(fault.component())) {
+            return fail(node, fault, markers);
+        }
+    }
+
+    private Instant fail(String node, ComponentFault fault, FaultMarkers markers) {
+        markers.faultOf(fault.component())
+                .ifPresent(existing -> {
+                    throw new LabException(
+                            "the %1$s on %2$s is already broken (%3$s); run `belay lab repair %2$s %1$s` first"
+                                    .formatted(fault.component().label(), node, existing.mode()));
+                });
+        if (fault.component() == Component.DISK) {
+            disks.requireDisk(node);
+        }
+        markers.add(fault);
+        var injectedAt = Instant.now();
+        try {
+            inject(node, fault);
+        } catch (LabException e) {
+            // Whoever hears that it failed will not mend it.
+            repair(node, List.of(fault.component()));
+            throw e;
+        }
+        return injectedAt;
+    }
+
+    private void inject(String node, ComponentFault fault) {
+        switch (fault) {
+            case DISK_ERROR -> disks.shutDown(node);
+            case DISK_HANG -> disks.freeze(node);
+            case DISK_FULL -> disks.fill(node);
+            case DISK_READ_ONLY -> disks.makeReadOnly(node);
+            case UPLINK_CARRIER -> network().dropUplink(lab.state().node(node));
+            case UPLINK_SILENT -> network().blackholeUplink(lab.state().node(node));
+        }
+    }
+
+    /**
+     * @return what was broken
+     */
+    List<ComponentFault> repair(String node, List<Component> components) {
+        var markers = lab.faultMarkers(lab.state().node(node).name());
+        var repaired = new ArrayList<ComponentFault>();
+        for (var component : components) {
+            synchronized (markers.lockFor(component)) {
+                var fault = markers.faultOf(component);
+                if (fault.isPresent()) {
+                    clear(node, fault.get());
+                    markers.remove(component);
+                    repaired.add(fault.get());
+                }
+            }
+        }
+        return List.copyOf(repaired);
+    }
+
+    private void clear(String node, ComponentFault fault) {
+        switch (fault) {
+            case DISK_ERROR, DISK_READ_ONLY -> disks.drive(node).repair();
+            case DISK_HANG -> disks.thaw(node);
+            case DISK_FULL -> disks.removeFiller(node);
+            case UPLINK_CARRIER, UPLINK_SILENT -> network().repairUplink(lab.state().node(node));
+        }
+    }
+
+    private LabNetwork network() {
+        return new LabNetwork(lab.state());
+    }
+
+    /** Lets a disk that hangs answer, as whoever waits for it cannot die before. */
+    void thawHungDisk(String node) {
+        if (lab.faultMarkers(node).activeFaults().contains(ComponentFault.DISK_HANG)) {
+            disks.thaw(node);
+        }
+    }
+
+    /**
+     * Drops the unflushed writes on the node's VM disk, unless that has failed and must stay so.
+     */
+    void dropUnflushedWrites(String node) {
+        var markers = lab.faultMarkers(node);
+        synchronized (markers.lockFor(Component.DISK)) {
+            if (Files.exists(disks.drive(node).backingImage())
+                    && Collections.disjoint(
+                            markers.activeFaults(),
+                            List.of(ComponentFault.DISK_ERROR, ComponentFault.DISK_READ_ONLY))) {
+                disks.thaw(node);
+                disks.drive(node).cutPower();
+            }
+        }
+    }
+
+    /** Breaks again what was broken before the power cut, and what that has mended. */
+    void reinjectAfterPowerCut(String node) {
+        var markers = lab.faultMarkers(node);
+        for (var component : Component.values()) {
+            synchronized (markers.lockFor(component)) {
+                markers.faultOf(component).ifPresent(fault -> reinjectAfterPowerCut(node, fault));
+            }
+        }
+    }
+
+    private void reinjectAfterPowerCut(String node, ComponentFault fault) {
+        switch (fault) {
+            case DISK_HANG, UPLINK_CARRIER, UPLINK_SILENT -> inject(node, fault);
+            case DISK_ERROR, DISK_FULL, DISK_READ_ONLY -> {}
+        }
+    }
+}

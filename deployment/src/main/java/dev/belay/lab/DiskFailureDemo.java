@@ -1,0 +1,65 @@
+package dev.belay.lab;
+
+import java.time.Duration;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+
+/** In the demo, a disk fails under a VM that does not notice. */
+record DiskFailureDemo(Lab lab, Consumer<String> output) {
+    private static final String VM = "db";
+    private static final Duration TIMEOUT = Duration.ofSeconds(120);
+    private static final Duration REQUEST_INTERVAL = Duration.ofMillis(5);
+    private static final int RECORD_COUNT = 10;
+    private static final long POLL_MILLIS = 50;
+
+    void run() {
+        output.accept("");
+        output.accept(
+                "Part 3: disk failure. Creating VM '" + VM + "' at protection level 'component'.");
+        var guest =
+                lab.createVm(
+                        TestVm.of(VM)
+                                .withLevel("COMPONENT")
+                                .withDisk(TestVm.Disk.MIRRORED)
+                                .withBootTimeout(TIMEOUT));
+        await("the disk to be mirrored", () -> !vmField("secondary").isEmpty());
+        var server = vmField("primary");
+        var records = new GuestRecords(guest.address());
+        records.append(RECORD_COUNT);
+        try (var client = new SteadyClient(guest.address(), REQUEST_INTERVAL)) {
+            lab.fail(server, ComponentFault.DISK_ERROR);
+            output.accept(
+                    "The disk in "
+                            + server
+                            + " has failed: every read and write returns an error.");
+            records.append(RECORD_COUNT);
+            await(
+                    "the VM to migrate off the degraded server",
+                    () -> !vmField("primary").equals(server));
+            records.append(RECORD_COUNT);
+            var stats = client.awaitSettledStats();
+            if (!stats.isErrorFree()) {
+                throw new LabException(
+                        "the client lost its connection or got an incorrect reply: " + stats);
+            }
+            output.accept(
+                    "The VM kept running from its mirror and was live-migrated to %s. Slowest reply: %d ms. Test records on disk: %d of %d."
+                            .formatted(
+                                    vmField("primary"),
+                                    stats.longestWait().toMillis(),
+                                    records.count(),
+                                    3 * RECORD_COUNT));
+        }
+        lab.repair(server, ComponentFault.Component.DISK);
+    }
+
+    private String vmField(String field) {
+        return lab.get("/api/v1/vms/" + VM)
+                .map(vm -> vm.path(field).isTextual() ? vm.path(field).asText() : "")
+                .orElse("");
+    }
+
+    private static void await(String description, BooleanSupplier condition) {
+        Demo.await(description, TIMEOUT, POLL_MILLIS, condition);
+    }
+}

@@ -1,0 +1,51 @@
+package dev.belay.lab;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+
+/**
+ * Lines to the test guest's port 7, which repeats each with its number on that connection. So a
+ * lost reply and a repeated one show.
+ */
+final class EchoConnection implements GuestConnection {
+    static final int PORT = 7;
+    private static final int CONNECT_TIMEOUT_MILLIS = 5_000;
+
+    private final Socket socket = new Socket();
+    private final BufferedReader in;
+
+    EchoConnection(InetSocketAddress address) throws IOException {
+        try {
+            socket.connect(address, CONNECT_TIMEOUT_MILLIS);
+            socket.setSoTimeout((int) SteadyClient.REPLY_TIMEOUT.toMillis());
+            socket.setTcpNoDelay(true);
+            in =
+                    new BufferedReader(
+                            new InputStreamReader(
+                                    socket.getInputStream(), StandardCharsets.US_ASCII));
+        } catch (IOException e) {
+            socket.close();
+            throw e;
+        }
+    }
+
+    @Override
+    public boolean exchange(long sequence) throws IOException {
+        var line = "line " + sequence;
+        socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
+        var reply = in.readLine();
+        if (reply == null) {
+            throw new IOException("the guest closed the connection");
+        }
+        return reply.equals(sequence + " " + line);
+    }
+
+    @Override
+    public void close() throws IOException {
+        socket.close();
+    }
+}

@@ -1,0 +1,53 @@
+package dev.belay.lab;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+
+/** The file of lines that the test guest has on its disk. */
+record GuestRecords(String address) {
+    private static final int PORT = 8;
+    private static final int TIMEOUT_MILLIS = (int) Duration.ofSeconds(10).toMillis();
+
+    /**
+     * Adds lines, each of which is on the disk when it is acknowledged. Returns how many there are
+     * now.
+     */
+    long append(int count) {
+        return send("line", count);
+    }
+
+    long count() {
+        return send("?", 1);
+    }
+
+    /**
+     * Sends a line a number of times, and returns the number at the beginning of the last reply.
+     */
+    private long send(String line, int times) {
+        try (var socket = new Socket()) {
+            socket.connect(new InetSocketAddress(address, PORT), TIMEOUT_MILLIS);
+            socket.setSoTimeout(TIMEOUT_MILLIS);
+            var in =
+                    new BufferedReader(
+                            new InputStreamReader(
+                                    socket.getInputStream(), StandardCharsets.US_ASCII));
+            var reply = "";
+            for (int i = 1; i <= times; i++) {
+                socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
+                reply = in.readLine();
+                if (reply == null) {
+                    throw new IOException("the guest closed the connection");
+                }
+            }
+            return Long.parseLong(reply.split(" ", 2)[0]);
+        } catch (IOException e) {
+            throw new LabException(
+                    "the guest's disk service is not responding: " + e.getMessage(), e);
+        }
+    }
+}

@@ -1,0 +1,324 @@
+package dev.belay.lab;
+
+import dev.belay.lab.LabPlan.Role;
+import dev.belay.lab.LabState.Phase;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+
+/** Brings labs up and takes them down, those that others left behind, too. */
+final class LabLifecycle {
+    private final LabHandle lab;
+    private final LabStore store;
+    private final String name;
+
+    LabLifecycle(LabHandle lab) {
+        this.lab = lab;
+        this.store = lab.store();
+        this.name = lab.name();
+    }
+
+    /**
+     * Brings a lab up and waits till every node is ready. What a killed lab left behind is removed
+     * first.
+     *
+     * @throws LabException if a lab of that name is up, or a node does not get ready in time
+     */
+    static LabHandle up(LabOptions options) {
+        LabPlan.requireValidLabName(options.name());
+        var plan = LabPlan.nodes(options.serverCount(), options.witnessCount());
+        checkPrerequisites();
+        if (options.fakeClock() && !NodeFiles.supportsFakeClock()) {
+            throw new LabException(
+                    "fake clocks require `gcc` on the PATH (Debian: apt-get install gcc)");
+        }
+        var nodeCommand =
+                options.nodeCommand().isEmpty() ? NodeFiles.nodeCommand() : options.nodeCommand();
+        var savedState = options.restoreFrom().map(LabLifecycle::readSavedState);
+        var store = new LabStore(options.home());
+        var lab = new LabHandle(store, options.name(), options.progress());
+        var lifecycle = new LabLifecycle(lab);
+        LabState state;
+        try (var _ = LabStore.lock()) {
+            lifecycle.removeLeftovers(options.replace());
+            var labNumber = lifecycle.findFreeLabNumber();
+            var owner = ProcessHandle.current();
+            state =
+                    new LabState(
+                            options.name(),
+                            labNumber,
+                            Phase.STARTING,
+                            options.boundToProcess(),
+                            owner.pid(),
+                            LabState.startTimeMillis(owner),
+                            memoryPerServerMib(options.serverCount()),
+                            nodeCommand,
+                            NodeFiles.environment(options.environment()),
+                            options.settings(),
+                            options.fence(),
+                            options.joining(),
+                            plan.stream()
+                                    .limit(options.joining() ? 1 : plan.size())
+                                    .map(node -> initialNodeState(node, labNumber, savedState))
+                                    .toList(),
+                            savedState.map(LabState::guests).orElse(Map.of()));
+            store.write(state);
+            try {
+                new LabNetwork(state).create(store.home());
+            } catch (RuntimeException e) {
+                // Otherwise the name would stay taken for as long as this process lives.
+                remove(store, options.name());
+                throw e;
+            }
+        }
+        try {
+            options.restoreFrom().ifPresent(lifecycle::copyData);
+            // Whoever takes the lab down now waits for the lock, and then finds all of it.
+            try (var _ = LabStore.lock()) {
+                lifecycle.powerOnAll(state, options);
+            }
+            new LabInspector(lab).awaitReady(options.timeout());
+            if (options.joining()) {
+                plan.stream().skip(1).forEach(new LabMembership(lab)::join);
+            } else if (savedState.isEmpty()) {
+                new LabInspector(lab).awaitLatestClusterVersion(options.timeout());
+            }
+        } catch (RuntimeException e) {
+            lifecycle.handleStartFailure(options.keepFailed(), e);
+            throw e;
+        }
+        store.update(options.name(), current -> current.withPhase(Phase.UP));
+        return lab;
+    }
+
+    private void powerOnAll(LabState state, LabOptions options) {
+        var network = new LabNetwork(state);
+        lab.progress().report("starting " + state.nodes().size() + " nodes");
+        if (options.encrypted()) {
+            new LabTunnel(lab).configure(state);
+        }
+        // No node waits for the next one's cables: while those are made, its JVM starts.
+        for (var node : state.nodes()) {
+            network.attachNode(node);
+            if (options.fakeClock()) {
+                lab.files(node.name()).installFakeClock();
+            }
+            // An earlier lab may have kept its VMs' disks with the other data.
+            if (node.role() == Role.SERVER
+                    && (options.restoreFrom().isEmpty() || lab.disks().hasDisk(node.name()))) {
+                attachDisk(node.name());
+            }
+            lab.files(node.name()).prepareBoot(state, node);
+            if (options.joining()) {
+                new LabMembership(lab).initCluster(node, options.encrypted());
+            }
+            lab.files(node.name()).launch(state, node);
+        }
+    }
+
+    private void attachDisk(String server) {
+        lab.disks()
+                .tryAttach(server)
+                .ifPresent(reason ->
+                        lab.progress()
+                                .report(
+                                        "%s has no dedicated VM disk, so disk faults are unavailable: %s"
+                                                .formatted(server, reason)));
+    }
+
+    private void handleStartFailure(boolean keepLab, RuntimeException cause) {
+        try {
+            if (keepLab) {
+                store.update(name, current -> current.withPhase(Phase.FAILED));
+            } else {
+                down();
+            }
+        } catch (RuntimeException e) {
+            cause.addSuppressed(e);
+        }
+    }
+
+    /** Removes the lab: processes, namespaces, bridges, files. Does nothing if it is gone. */
+    void down() {
+        checkPrerequisites();
+        try (var _ = LabStore.lock()) {
+            store.read(name)
+                    .ifPresent(state -> {
+                        store.write(state.withPhase(Phase.STOPPING));
+                        lab.disks().thawAll();
+                        LabLogs.save(lab, "down");
+                    });
+            remove(store, name);
+        }
+    }
+
+    /**
+     * Removes a lab in such an order that the rest can be found again for as long as its folder or
+     * its bridge is there.
+     */
+    private static void remove(LabStore store, String lab) {
+        var disks = new LabDisks(store.directory(lab));
+        disks.thawAll();
+        LabNetwork.removeAll(lab);
+        disks.unmountAll();
+        LabStore.deleteTree(store.directory(lab));
+    }
+
+    /** Removes what killed labs left, and makes sure that nobody uses this lab's name. */
+    private void removeLeftovers(boolean replace) {
+        var existing = store.read(name);
+        if (existing.isPresent() && !replace) {
+            requireNotInUse(existing.get());
+        }
+        for (var bridge : LabNetwork.labBridges()) {
+            var otherStore = new LabStore(bridge.home());
+            var state = otherStore.read(bridge.lab());
+            if (bridge.lab().equals(name)) {
+                if (!otherStore.home().equals(store.home()) && state.isPresent()) {
+                    throw new LabException(
+                            "lab '"
+                                    + name
+                                    + "' already exists in "
+                                    + otherStore.home()
+                                    + "; choose another name or set BELAY_LAB_HOME="
+                                    + otherStore.home());
+                }
+            } else if (state.isEmpty() || isAbandoned(state.get())) {
+                lab.progress().report("cleaning up abandoned lab " + bridge.lab());
+                remove(otherStore, bridge.lab());
+            }
+        }
+        for (var otherLab : store.labNames()) {
+            if (!otherLab.equals(name) && store.read(otherLab).filter(LabLifecycle::isAbandoned).isPresent()) {
+                lab.progress().report("cleaning up abandoned lab " + otherLab);
+                remove(store, otherLab);
+            }
+        }
+        if (existing.isPresent()) {
+            lab.progress().report("removing existing lab " + name);
+        }
+        remove(store, name);
+    }
+
+    private void requireNotInUse(LabState state) {
+        if (state.phase() == Phase.STARTING && state.isOwnerAlive()) {
+            throw new LabException(
+                    "lab " + name + " is being started by process " + state.ownerPid());
+        }
+        if (state.phase() != Phase.UP || isAbandoned(state)) {
+            return;
+        }
+        var runningNodes =
+                state.nodes().stream()
+                        .map(LabState.Node::name)
+                        .filter(node -> lab.jvmPid(node).isPresent())
+                        .toList();
+        if (!runningNodes.isEmpty()) {
+            throw new LabException(
+                    "lab "
+                            + name
+                            + " is already up ("
+                            + String.join(", ", runningNodes)
+                            + (runningNodes.size() == 1 ? " is running" : " are running")
+                            + "); remove it with `belay lab down --name "
+                            + name
+                            + "`, recreate it with `--replace`, or choose another `--name`");
+        }
+    }
+
+    /**
+     * Whether nobody will miss this lab: it was cut short, has no owner, or went with the last
+     * boot.
+     */
+    private static boolean isAbandoned(LabState state) {
+        return switch (state.phase()) {
+            case STARTING, STOPPING -> !state.isOwnerAlive();
+            case FAILED -> state.bound() && !state.isOwnerAlive();
+            case UP ->
+                    state.bound() && !state.isOwnerAlive()
+                            || !new NodeProcesses(LabPlan.switchNamespace(state.name())).namespaceExists();
+        };
+    }
+
+    private int findFreeLabNumber() {
+        var usedNumbers = new ArrayList<>(LabNetwork.usedLabNumbers());
+        for (var otherLab : store.labNames()) {
+            store.read(otherLab).map(LabState::number).ifPresent(usedNumbers::add);
+        }
+        return LabPlan.firstFreeLabNumber(usedNumbers);
+    }
+
+    private static LabState readSavedState(Path directory) {
+        return LabStore.read(directory)
+                .orElseThrow(() -> new LabException("no lab found in " + directory));
+    }
+
+    private void copyData(Path savedLab) {
+        for (var node : lab.nodes()) {
+            var directory = store.nodeDirectory(name, node).toString();
+            Shell.run("mkdir", "-p", directory);
+            Shell.run("cp", "-a", savedLab.resolve(node).resolve("data").toString(), directory);
+            var disk = LabDisks.savedImage(savedLab.resolve(node));
+            if (Files.exists(disk)) {
+                Shell.run("cp", "-a", "--sparse=always", disk.toString(), directory);
+            }
+        }
+    }
+
+    private static LabState.Node initialNodeState(
+            LabPlan.PlannedNode node, int labNumber, Optional<LabState> savedState) {
+        return new LabState.Node(
+                node.name(),
+                node.role(),
+                node.voter(),
+                node.index(),
+                savedState.map(lab -> lab.node(node.name()).clusterAddress())
+                        .orElseGet(() -> LabPlan.clusterAddress(labNumber, node.index())),
+                LabPlan.clientAddress(labNumber, node.index()),
+                1,
+                UUID.randomUUID().toString());
+    }
+
+    /**
+     * How much memory each server gets for VMs, in MiB. They share this machine, a quarter of which
+     * is for everything else.
+     */
+    private static int memoryPerServerMib(int serverCount) {
+        try (var lines = Files.lines(Path.of("/proc/meminfo"))) {
+            var availableKib =
+                    lines.filter(line -> line.startsWith("MemAvailable:"))
+                            .map(line -> line.replaceAll("\\D", ""))
+                            .mapToLong(Long::parseLong)
+                            .findFirst()
+                            .orElse(0);
+            return (int) Math.max(512, availableKib / 1024 * 3 / 4 / serverCount);
+        } catch (IOException e) {
+            throw new LabException("cannot read /proc/meminfo: " + e.getMessage(), e);
+        }
+    }
+
+    private static void checkPrerequisites() {
+        for (var tool : List.of("ip", "nft", "setsid", "bash")) {
+            if (!Shell.isInstalled(tool)) {
+                throw new LabException(
+                        "the lab requires `"
+                                + tool
+                                + "` on the PATH (Debian: apt-get install iproute2 nftables"
+                                + " util-linux bash)");
+            }
+        }
+        try {
+            if (!Integer.valueOf(0).equals(Files.getAttribute(Path.of("/proc/self"), "unix:uid"))) {
+                throw new LabException(
+                        "the lab requires root to create network namespaces and bridges; run it with sudo");
+            }
+        } catch (IOException e) {
+            throw new LabException("cannot determine the current user: " + e.getMessage(), e);
+        }
+    }
+}

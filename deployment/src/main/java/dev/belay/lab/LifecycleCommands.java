@@ -1,0 +1,232 @@
+package dev.belay.lab;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** Bringing labs up, looking at them, taking them down. */
+final class LifecycleCommands {
+    private LifecycleCommands() {}
+
+    @Command(
+            name = "up",
+            description = {
+                "Start a lab and wait until all nodes are ready.",
+                "Abandoned labs are cleaned up first."
+            })
+    static final class Up implements Callable<Integer> {
+        @Mixin private CommonOptions common = new CommonOptions();
+
+        @Option(
+                names = "--servers",
+                defaultValue = "2",
+                description =
+                        "Number of servers, which run VMs: 1 to 10 (default: ${DEFAULT-VALUE}).")
+        private int servers;
+
+        @Option(
+                names = "--witnesses",
+                defaultValue = "1",
+                description =
+                        "Number of witnesses, which only vote: 0 to 5 (default: ${DEFAULT-VALUE}).")
+        private int witnesses;
+
+        @Option(
+                names = "--fence",
+                paramLabel = "MODE",
+                defaultValue = "off",
+                converter = LabConverters.FenceConverter.class,
+                description = {
+                    "Fence agent behavior: off (no agent), works (cuts power and confirms),",
+                    "hangs, lies (confirms without cutting power) or missing (not installed)",
+                    "(default: ${DEFAULT-VALUE})."
+                })
+        private FenceBehavior fence = FenceBehavior.OFF;
+
+        @Option(
+                names = "--fake-clock",
+                description = "Give each node its own wall clock, for `belay lab clock`.")
+        private boolean fakeClock;
+
+        @Mixin private AccelOption accel = new AccelOption();
+
+        @Option(names = "--encrypted", description = "Encrypt cluster traffic.")
+        private boolean encrypted;
+
+        @Option(names = "--replace", description = "Remove any existing lab with this name first.")
+        private boolean replace;
+
+        @Option(
+                names = "--timeout",
+                paramLabel = "SECONDS",
+                defaultValue = "60",
+                converter = LabConverters.PositiveIntConverter.class,
+                description = "How long to wait for the nodes (default: ${DEFAULT-VALUE}).")
+        private int timeoutSeconds;
+
+        @Override
+        public Integer call() {
+            if (servers + witnesses == 2) {
+                throw new LabUsageException(
+                        "a two-node cluster loses quorum when either node fails; use a single node or at least three, for example `belay lab up --servers 2 --witnesses 1`");
+            }
+            var lab =
+                    Lab.up(
+                            LabOptions.of(common.labName, servers, witnesses)
+                                    .withSettings(accel.configLine(common.progress))
+                                    .withFence(fence)
+                                    .withFakeClock(fakeClock)
+                                    .withEncryption(encrypted)
+                                    .withReplace(replace)
+                                    .withKeepFailed(true)
+                                    .withStartupTimeout(Duration.ofSeconds(timeoutSeconds))
+                                    .withProgress(common.progress));
+            var startupSeconds = common.progress.elapsedSeconds();
+            var status = lab.status();
+            common.progress.report("Lab '" + common.labName + "' is up.");
+            var json = (ObjectNode) LabStatusFormatter.toJson(status);
+            json.put("tookMs", Math.round(startupSeconds * 1000));
+            var nameOption =
+                    common.labName.equals(CommonOptions.DEFAULT_LAB_NAME) ? "" : " --name " + common.labName;
+            return common.print(
+                    json,
+                    LabStatusFormatter.toTable(status)
+                            + String.format(
+                                    Locale.ROOT,
+                                    "%nUp in %.1f s. Next: `belay lab vm web%s`, `belay lab kill"
+                                            + " %s%s`; to remove it: `belay lab down%s`.",
+                                    startupSeconds,
+                                    nameOption,
+                                    lab.servers().getFirst(),
+                                    nameOption,
+                                    nameOption));
+        }
+    }
+
+    @Command(
+            name = "status",
+            description = {
+                "Show the state of a lab's nodes.",
+                "States: ready, not-ready, restarting, paused, stopped, off."
+            })
+    static final class ShowStatus implements Callable<Integer> {
+        @Mixin private CommonOptions common = new CommonOptions();
+
+        @Override
+        public Integer call() {
+            var status = common.openLab().status();
+            return common.print(LabStatusFormatter.toJson(status), LabStatusFormatter.toTable(status));
+        }
+    }
+
+    @Command(
+            name = "list",
+            description = "List the labs on this machine.")
+    static final class ListLabs implements Callable<Integer> {
+        @Option(names = "--json", description = "Print the result as JSON.")
+        private boolean json;
+
+        @Spec private CommandSpec spec = CommandSpec.create();
+
+        @Override
+        public Integer call() throws JsonProcessingException {
+            var out = spec.commandLine().getOut();
+            var labs = LabStore.JSON.createArrayNode();
+            var text = new StringBuilder();
+            for (var name : Lab.list()) {
+                var status = Lab.open(name).status();
+                labs.add(LabStatusFormatter.toJson(status));
+                text.append(text.isEmpty() ? "" : "\n").append(LabStatusFormatter.toTable(status));
+            }
+            out.println(
+                    json
+                            ? LabStore.JSON.writeValueAsString(labs)
+                            : text.isEmpty() ? "no labs; start one with `belay lab up`" : text);
+            out.flush();
+            return 0;
+        }
+    }
+
+    @Command(
+            name = "start",
+            description = {
+                "Start a killed or crashed node and wait until it is ready.",
+                "After `kill`, the node boots again. After `crash`, only its JVM restarts."
+            })
+    static final class Start implements Callable<Integer> {
+        @Mixin private CommonOptions common = new CommonOptions();
+        @Mixin private CommonOptions.NodeArgument node = new CommonOptions.NodeArgument();
+
+        @Option(names = "--no-wait", description = "Do not wait for the node to be ready.")
+        private boolean noWait;
+
+        @Option(
+                names = "--timeout",
+                paramLabel = "SECONDS",
+                defaultValue = "60",
+                converter = LabConverters.PositiveIntConverter.class,
+                description = "How long to wait (default: ${DEFAULT-VALUE}).")
+        private int timeoutSeconds;
+
+        @Override
+        public Integer call() {
+            var lab = common.openLab();
+            if (!lab.start(node.name)) {
+                return common.printAction(
+                        node.name, "none", node.name + " is already running; nothing was changed");
+            }
+            if (!noWait) {
+                lab.awaitReady(node.name, Duration.ofSeconds(timeoutSeconds));
+            }
+            return common.printAction(
+                    node.name, "start", node.name + (noWait ? " is starting" : " is ready"));
+        }
+    }
+
+    @Command(
+            name = "logs",
+            description = "Show the last lines of a node's log.")
+    static final class Logs implements Callable<Integer> {
+        @Mixin private CommonOptions common = new CommonOptions();
+        @Mixin private CommonOptions.NodeArgument node = new CommonOptions.NodeArgument();
+
+        @Option(
+                names = "--lines",
+                defaultValue = "40",
+                converter = LabConverters.PositiveIntConverter.class,
+                description = "Number of lines (default: ${DEFAULT-VALUE}).")
+        private int lines;
+
+        @Override
+        public Integer call() {
+            var lab = common.openLab();
+            var log = lab.log(node.name);
+            var lastLines = lab.lastLogLines(node.name, lines);
+            var json = common.newJsonObject().put("node", node.name).put("file", log.toString());
+            lastLines.forEach(json.putArray("lines")::add);
+            return common.print(json, String.join("\n", lastLines) + "\n(" + log + ")");
+        }
+    }
+
+    @Command(
+            name = "down",
+            description = "Remove a lab, including its processes, networks and files.")
+    static final class Down implements Callable<Integer> {
+        @Mixin private CommonOptions common = new CommonOptions();
+
+        @Override
+        public Integer call() {
+            common.openLab().down();
+            return common.print(
+                    common.newJsonObject().put("name", common.labName).put("removed", true),
+                    "Lab '" + common.labName + "' removed.");
+        }
+    }
+}

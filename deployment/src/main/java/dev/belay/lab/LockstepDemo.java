@@ -1,0 +1,115 @@
+package dev.belay.lab;
+
+import java.time.Duration;
+import java.util.Locale;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+
+/**
+ * The demo's finale: a VM on two servers, one TCP connection, thousands of replies. A server loses
+ * power, returns and loses it again, then the other one does, and nobody notices.
+ */
+record LockstepDemo(Lab lab, Consumer<String> output) {
+    private static final String VM = "twin";
+    private static final Duration TIMEOUT = Duration.ofSeconds(120);
+    private static final Duration OBSERVATION_TIME = Duration.ofSeconds(4);
+    private static final Duration REQUEST_INTERVAL = Duration.ofMillis(5);
+    private static final int REPLIES_AFTER_CUT = 100;
+    private static final int RECORD_COUNT = 10;
+    private static final long POLL_MILLIS = 50;
+
+    void run() {
+        output.accept("");
+        output.accept(
+                "Part 2: fault tolerance. Creating VM '"
+                        + VM
+                        + "' at protection level 'system', which runs it on two servers in lockstep.");
+        var guest =
+                lab.createVm(
+                        TestVm.of(VM)
+                                .withLevel("SYSTEM")
+                                .withDisk(TestVm.Disk.MIRRORED)
+                                .withBootTimeout(TIMEOUT));
+        awaitLockstep();
+        var records = new GuestRecords(guest.address());
+        try (var client = new SteadyClient(guest.address(), REQUEST_INTERVAL)) {
+            output.accept(
+                    "A test client keeps one TCP connection to %s open and sends a request %d ms after each reply."
+                            .formatted(guest.address(), REQUEST_INTERVAL.toMillis()));
+            Shell.sleep(OBSERVATION_TIME.toMillis());
+            var originalPrimary = vmField("primary");
+            records.append(RECORD_COUNT);
+            powerCycle(originalPrimary, client);
+            records.append(RECORD_COUNT);
+            powerCycle(originalPrimary, client);
+            records.append(RECORD_COUNT);
+            powerCycle(vmField("primary"), client);
+            output.accept(
+                    "The connection survived three power cuts. %d replies: none lost, corrupted or duplicated. Test records on disk: %d of %d."
+                            .formatted(
+                                    requireErrorFree(client.stats()).replies(), records.count(), 3 * RECORD_COUNT));
+        }
+    }
+
+    /** Cuts a server's power and gives it back; the other server has the VM all the while. */
+    private void powerCycle(String server, SteadyClient client) {
+        var wasPrimary = vmField("primary").equals(server);
+        client.resetLongestWait();
+        lab.kill(server);
+        var repliesBeforeCut = client.stats().replies();
+        output.accept(
+                "Cut power to %s (%s) after %d replies."
+                        .formatted(server, wasPrimary ? "the primary" : "the secondary", repliesBeforeCut));
+        await(
+                "the VM to continue on the surviving server",
+                () -> runsWithout(server) && client.stats().replies() > repliesBeforeCut + REPLIES_AFTER_CUT);
+        output.accept(
+                "%s %s. Slowest reply: %d ms."
+                        .formatted(
+                                wasPrimary ? "Failed over to" : "Still running on",
+                                vmField("primary"),
+                                requireErrorFree(client.stats()).longestWait().toMillis()));
+        client.resetLongestWait();
+        lab.start(server);
+        output.accept(server + " is powered on again. Restoring lockstep.");
+        awaitLockstep();
+        output.accept(
+                "Slowest reply while restoring lockstep: %d ms."
+                        .formatted(requireErrorFree(client.awaitSettledStats()).longestWait().toMillis()));
+        Shell.sleep(OBSERVATION_TIME.toMillis());
+    }
+
+    private boolean runsWithout(String server) {
+        return !vmField("primary").equals(server) && !vmField("state").equals("Lockstep");
+    }
+
+    /**
+     * Throws if the client noticed anything. Each reply carries its number, so one that is lost or
+     * comes twice counts as wrong.
+     */
+    private static SteadyClient.Stats requireErrorFree(SteadyClient.Stats stats) {
+        if (!stats.isErrorFree()) {
+            throw new LabException(
+                    "the client lost its connection or got an incorrect reply: " + stats);
+        }
+        return stats;
+    }
+
+    private void awaitLockstep() {
+        await("protection", () -> vmField("state").equals("Lockstep"));
+        output.accept(
+                String.format(
+                        Locale.ROOT,
+                        "The VM is protected: primary on %s, secondary on %s.",
+                        vmField("primary"),
+                        vmField("secondary")));
+    }
+
+    private String vmField(String field) {
+        return lab.get("/api/v1/vms/" + VM).map(vm -> vm.path(field).asText()).orElse("");
+    }
+
+    private static void await(String description, BooleanSupplier condition) {
+        Demo.await(description, TIMEOUT, POLL_MILLIS, condition);
+    }
+}

@@ -1,0 +1,398 @@
+package dev.belay.lab;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.sun.nio.file.ExtendedOpenOption;
+import dev.belay.lab.LabStatus.State;
+import dev.belay.lab.ComponentFault.Component;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** What becomes of real files and cables when a part of a node fails. Needs root. */
+@Tag("tools")
+class ComponentFaultTest extends FakeNodeLabFixture {
+    /** Classes that run side by side have labs of their own names. */
+    private static final String LAB_NAME = "part-test";
+
+    private static final int BLOCK_SIZE = 4096;
+    private static final Duration MIN_BLOCKED_TIME = Duration.ofSeconds(1);
+
+    // --- Disks ---------------------------------------------------------------------------------
+
+    @ParameterizedTest
+    @EnumSource(names = {"DISK_ERROR", "DISK_READ_ONLY"})
+    void failedDiskRejectsWritesAndKeepsDataAfterRepair(ComponentFault fault)
+            throws IOException {
+        try (var lab = Lab.up(options(LAB_NAME));
+                var channel = openTestFile(lab)) {
+            writeBlock(channel, 0, 'a');
+            channel.force(true);
+
+            lab.fail("alpha", fault);
+
+            assertThatThrownBy(() -> writeBlock(channel, 0, 'b')).isInstanceOf(IOException.class);
+            assertThatThrownBy(() -> writeBlock(channel, 1, 'b')).isInstanceOf(IOException.class);
+            assertThatThrownBy(() -> Files.createFile(lab.disksDirectory("alpha").resolve("new")))
+                    .isInstanceOf(IOException.class);
+            // The node's own data are on another disk.
+            Files.writeString(lab.dataDirectory("alpha").resolve("journal"), "goes on");
+            awaitAllReady(lab);
+            assertThat(lab.status().nodes().getFirst().faults()).containsExactly(fault);
+            assertThatThrownBy(() -> lab.fail("alpha", ComponentFault.DISK_FULL))
+                    .hasMessageContainingAll(fault.mode(), "belay lab repair alpha disk");
+
+            assertThat(lab.repair("alpha", Component.DISK)).containsExactly(fault);
+
+            // As the node's processes see it, while one still has a file open on the broken one.
+            assertThat(runOnAlpha(lab, "head -c 1 " + testFile(lab))).isEqualTo("a");
+            runOnAlpha(lab, "echo b >" + testFile(lab));
+            assertThat(testFile(lab)).hasContent("b");
+            assertThatThrownBy(() -> writeBlock(channel, 0, 'c')).isInstanceOf(IOException.class);
+            assertThat(lab.status().nodes().getFirst().faults()).isEmpty();
+        }
+    }
+
+    @Test
+    void writeToHungDiskBlocksUntilRepair() throws IOException {
+        try (var lab = Lab.up(options(LAB_NAME));
+                var channel = openTestFile(lab)) {
+            writeBlock(channel, 0, 'a');
+
+            lab.fail("alpha", ComponentFault.DISK_HANG);
+
+            var pendingWrite = writeAsync(channel);
+            assertThat(pendingWrite).failsWithin(MIN_BLOCKED_TIME);
+            assertThat(channel.read(ByteBuffer.allocateDirect(2 * BLOCK_SIZE).alignedSlice(BLOCK_SIZE), 0))
+                    .isPositive();
+            assertThat(pendingWrite).isNotDone();
+
+            lab.repair("alpha", Component.DISK);
+
+            assertThat(pendingWrite).succeedsWithin(TIMEOUT);
+        }
+    }
+
+    @Test
+    void powerCutKillsBlockedProcessButDiskStaysHung() throws IOException {
+        try (var lab = Lab.up(options(LAB_NAME))) {
+            lab.fail("alpha", ComponentFault.DISK_HANG);
+            blockProcessOnDisk(lab);
+
+            lab.kill("alpha");
+
+            assertThat(lab.processIds("alpha")).isEmpty();
+            lab.start("alpha");
+            lab.awaitReady(TIMEOUT);
+            var pendingCreate = CompletableFuture.runAsync(() -> createNewFile(lab), ComponentFaultTest::startDaemon);
+            assertThat(pendingCreate).failsWithin(MIN_BLOCKED_TIME);
+
+            lab.repair("alpha", Component.values());
+
+            assertThat(pendingCreate).succeedsWithin(TIMEOUT);
+        }
+    }
+
+    @Test
+    void labWithHungDiskCanBeRemoved() throws IOException {
+        var lab = Lab.up(options(LAB_NAME));
+        var channel = openTestFile(lab);
+        lab.fail("alpha", ComponentFault.DISK_HANG);
+        var pendingWrite = writeAsync(channel);
+        assertThat(pendingWrite).failsWithin(MIN_BLOCKED_TIME);
+
+        lab.down();
+
+        assertThat(pendingWrite).succeedsWithin(TIMEOUT);
+        channel.close();
+        assertThat(home).isEmptyDirectory();
+        awaitCondition(() -> loopDeviceFilesUnder(home).isEmpty());
+    }
+
+    @Test
+    void powerCutDropsUnflushedWritesAndChangesBootId() throws IOException {
+        try (var lab = Lab.up(options(LAB_NAME))) {
+            var bootId = runOnAlpha(lab, "cat /proc/sys/kernel/random/boot_id");
+            try (var channel = openTestFile(lab)) {
+                writeBlock(channel, 0, 'a');
+                channel.force(true);
+                writeBlock(channel, 0, 'b');
+            }
+
+            lab.kill("alpha");
+            lab.start("alpha");
+            lab.awaitReady(TIMEOUT);
+
+            assertThat(runOnAlpha(lab, "head -c 1 " + testFile(lab))).isEqualTo("a");
+            assertThat(runOnAlpha(lab, "cat /proc/sys/kernel/random/boot_id")).isNotEqualTo(bootId);
+        }
+    }
+
+    @Test
+    void fullDiskAllowsOnlyOverwrites() throws IOException {
+        try (var lab = Lab.up(options(LAB_NAME));
+                var channel = openTestFile(lab)) {
+            writeBlock(channel, 0, 'a');
+
+            lab.fail("alpha", ComponentFault.DISK_FULL);
+
+            writeBlock(channel, 0, 'b');
+            assertThatThrownBy(() -> writeBlock(channel, 100, 'b')).hasMessageContaining("No space");
+
+            lab.repair("alpha", Component.DISK);
+
+            writeBlock(channel, 100, 'b');
+        }
+    }
+
+    /** In chaos a disk's fault may end just when its server is to lose its power. */
+    @Test
+    void onlyOneOfTwoConcurrentRepairsTakesEffect() throws IOException {
+        try (var lab = Lab.up(options(LAB_NAME))) {
+            try (var channel = openTestFile(lab)) {
+                writeBlock(channel, 0, 'a');
+                channel.force(true);
+            }
+            lab.fail("alpha", ComponentFault.DISK_READ_ONLY);
+
+            var concurrentRepair =
+                    CompletableFuture.supplyAsync(
+                            () -> lab.repair("alpha", Component.DISK), ComponentFaultTest::startDaemon);
+            var repaired = new ArrayList<>(lab.repair("alpha", Component.DISK));
+            repaired.addAll(concurrentRepair.join());
+
+            assertThat(repaired).containsExactly(ComponentFault.DISK_READ_ONLY);
+            assertThat(runOnAlpha(lab, "head -c 1 " + testFile(lab))).isEqualTo("a");
+        }
+    }
+
+    /** Chaos does not mend a fault that was refused. */
+    @Test
+    void failedInjectionIsRolledBack() throws IOException {
+        try (var lab = Lab.up(options(LAB_NAME))) {
+            // The file that fills the disk cannot be made where a folder has its name.
+            var filler = Files.createDirectory(lab.disksDirectory("alpha").resolve("filler"));
+
+            assertThatThrownBy(() -> lab.fail("alpha", ComponentFault.DISK_FULL))
+                    .hasMessageContaining("still free");
+
+            assertThat(filler).doesNotExist();
+            assertThat(lab.status().nodes().getFirst().faults()).isEmpty();
+        }
+    }
+
+    @Test
+    void rejectsDiskFaultOnWitness() {
+        try (var lab = Lab.up(options(LAB_NAME))) {
+            assertThatThrownBy(() -> lab.fail("witness", ComponentFault.DISK_ERROR))
+                    .isInstanceOf(LabException.class)
+                    .hasMessageContaining("witness has no dedicated VM disk");
+            assertThat(lab.status().nodes().getLast().faults()).isEmpty();
+        }
+    }
+
+    /** As in a container. */
+    @Test
+    void labRunsWithoutDedicatedDisksWhenMountingFails() throws Exception {
+        var command =
+                new ArrayList<>(
+                        List.of(
+                                "unshare",
+                                "--mount",
+                                "--propagation",
+                                "unchanged",
+                                "sh",
+                                "-c",
+                                "mount --make-rprivate /dev"
+                                        + " && for i in /dev/loop*; do mount --bind /dev/null $i; done"
+                                        + " && exec \"$@\"",
+                                "sh"));
+        command.addAll(javaCommand("dev.belay.lab.BoundLab"));
+        command.addAll(List.of(home.toString(), LAB_NAME));
+        command.addAll(fakeNodeCommand());
+        var process =
+                new ProcessBuilder(command)
+                        .redirectErrorStream(true)
+                        .redirectOutput(home.resolve("log").toFile())
+                        .start();
+        try {
+            awaitCondition(() -> readLog(home.resolve("log")).contains("up: " + LAB_NAME));
+            var lab = Lab.open(LAB_NAME, home);
+            awaitAllReady(lab);
+            assertThat(lab.disksDirectory("alpha")).isEqualTo(lab.dataDirectory("alpha"));
+            assertThatThrownBy(() -> lab.fail("alpha", ComponentFault.DISK_ERROR))
+                    .isInstanceOf(LabException.class)
+                    .hasMessageContainingAll("alpha has no dedicated VM disk", "`mount");
+            // While it has an owner, nobody else removes it.
+            lab.down();
+        } finally {
+            process.destroyForcibly().waitFor();
+        }
+    }
+
+    // --- Uplinks -------------------------------------------------------------------------------
+
+    @Test
+    void uplinkHasNoCarrierUntilRepaired() {
+        try (var lab = Lab.up(options(LAB_NAME))) {
+            assertThat(readCarrier(lab)).isEqualTo("1");
+
+            lab.fail("alpha", ComponentFault.UPLINK_CARRIER);
+
+            assertThat(readCarrier(lab)).isEqualTo("0");
+            assertThat(LabApi.isListening(lab.api("alpha"))).isFalse();
+            awaitCondition(() -> LabApi.isListening(lab.api("bravo")));
+            assertThat(lab.apis()).doesNotContain(lab.api("alpha"));
+
+            lab.repair("alpha", Component.UPLINK);
+
+            assertThat(readCarrier(lab)).isEqualTo("1");
+            lab.awaitReady("alpha", TIMEOUT);
+        }
+    }
+
+    @Test
+    void silentUplinkKeepsCarrierButDropsTraffic() {
+        try (var lab = Lab.up(options(LAB_NAME))) {
+            lab.fail("alpha", ComponentFault.UPLINK_SILENT);
+
+            assertThat(readCarrier(lab)).isEqualTo("1");
+            assertThat(LabApi.isListening(lab.api("alpha"))).isFalse();
+            assertThat(canConnect(lab, "alpha", "bravo")).isFalse();
+            awaitCondition(() -> canConnect(lab, "witness", "bravo"));
+
+            lab.repair("alpha", Component.UPLINK);
+
+            lab.awaitReady("alpha", TIMEOUT);
+            // The kernel asks for a neighbour that did not answer only once a second.
+            awaitCondition(() -> canConnect(lab, "alpha", "bravo"));
+        }
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"UPLINK_CARRIER", "UPLINK_SILENT"})
+    void uplinkFaultPersistsAcrossPowerCut(ComponentFault fault) {
+        try (var lab = Lab.up(options(LAB_NAME))) {
+            lab.fail("alpha", fault);
+            lab.kill("alpha");
+
+            lab.start("alpha");
+
+            awaitCondition(() -> !lab.processIds("alpha").isEmpty());
+            assertThat(LabApi.isListening(lab.api("alpha"))).isFalse();
+            var alpha = lab.status().nodes().getFirst();
+            assertThat(alpha.state()).isEqualTo(State.NOT_READY);
+            assertThat(alpha.faults()).containsExactly(fault);
+
+            lab.kill("alpha");
+            lab.repair("alpha", Component.UPLINK);
+            lab.start("alpha");
+
+            lab.awaitReady(TIMEOUT);
+        }
+        assertThat(Shell.run("nft", "list", "tables", "bridge")).doesNotContain("blyc");
+    }
+
+    // --- Helpers -------------------------------------------------------------------------------
+
+    private static Path testFile(Lab lab) {
+        return lab.disksDirectory("alpha").resolve("file");
+    }
+
+    /** As QEMU has a guest's disk open. */
+    private static FileChannel openTestFile(Lab lab) throws IOException {
+        return FileChannel.open(
+                testFile(lab),
+                StandardOpenOption.CREATE,
+                StandardOpenOption.READ,
+                StandardOpenOption.WRITE,
+                ExtendedOpenOption.DIRECT);
+    }
+
+    private static void writeBlock(FileChannel channel, int block, char fill) throws IOException {
+        var bytes = ByteBuffer.allocateDirect(2 * BLOCK_SIZE).alignedSlice(BLOCK_SIZE).limit(BLOCK_SIZE);
+        while (bytes.hasRemaining()) {
+            bytes.put((byte) fill);
+        }
+        channel.write(bytes.flip(), (long) block * BLOCK_SIZE);
+    }
+
+    private static CompletableFuture<Void> writeAsync(FileChannel channel) {
+        return CompletableFuture.runAsync(
+                () -> {
+                    try {
+                        writeBlock(channel, 0, 'b');
+                    } catch (IOException e) {
+                        throw new UncheckedIOException(e);
+                    }
+                },
+                ComponentFaultTest::startDaemon);
+    }
+
+    private static void createNewFile(Lab lab) {
+        try {
+            Files.createFile(lab.disksDirectory("alpha").resolve("new"));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** It may wait for ever. */
+    private static void startDaemon(Runnable task) {
+        Thread.ofPlatform().daemon().start(task);
+    }
+
+    /** In a process that sees what the node's own see. */
+    private static String runOnAlpha(Lab lab, String script) {
+        var jvmPid = lab.status().nodes().getFirst().jvmPid().orElseThrow();
+        return Shell.run("nsenter", "--target", Long.toString(jvmPid), "--mount", "sh", "-c", script);
+    }
+
+    private static String readCarrier(Lab lab) {
+        return Shell.run(
+                        "ip",
+                        "netns",
+                        "exec",
+                        lab.namespace("alpha"),
+                        "cat",
+                        "/sys/class/net/up0/carrier")
+                .strip();
+    }
+
+    /** Over the clients' network. */
+    private static boolean canConnect(Lab lab, String from, String to) {
+        return Shell.tryRun(
+                        "",
+                        "ip",
+                        "netns",
+                        "exec",
+                        lab.namespace(from),
+                        "timeout",
+                        "1",
+                        "bash",
+                        "-c",
+                        "exec 3<>/dev/tcp/%s/%d".formatted(lab.api(to).getHost(), LabPlan.API_PORT))
+                .isOk();
+    }
+
+    private static String readLog(Path log) {
+        try {
+            return Files.exists(log) ? Files.readString(log) : "";
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}

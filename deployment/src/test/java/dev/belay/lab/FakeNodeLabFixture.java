@@ -1,0 +1,90 @@
+package dev.belay.lab;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+
+/** A folder for labs whose nodes are stand-ins; whatever a test leaves up is taken down. */
+abstract class FakeNodeLabFixture {
+    static final Duration TIMEOUT = Duration.ofMinutes(2);
+
+    Path home = Path.of("/nowhere");
+
+    @BeforeEach
+    void createHome() throws IOException {
+        home = Files.createTempDirectory(Path.of("/tmp"), "lab");
+    }
+
+    @AfterEach
+    void removeLabs() {
+        for (var name : Lab.list(home)) {
+            Lab.open(name, home).down();
+        }
+        LabStore.deleteTree(home);
+    }
+
+    LabOptions options(String name) {
+        return LabOptions.of(name, 2, 1)
+                .withHome(home)
+                .withStartupTimeout(TIMEOUT)
+                .withNodeCommand(fakeNodeCommand());
+    }
+
+    static List<String> fakeNodeCommand() {
+        return javaCommand("dev.belay.lab.FakeLabNode");
+    }
+
+    static List<String> javaCommand(String mainClass) {
+        return List.of(
+                System.getProperty("java.home") + "/bin/java",
+                "-Xmx64m",
+                "-XX:TieredStopAtLevel=1",
+                "-cp",
+                System.getProperty("java.class.path"),
+                mainClass);
+    }
+
+    /** Leaves a process of alpha that waits for its disk, which hangs. */
+    void blockProcessOnDisk(Lab lab) {
+        var file = lab.disksDirectory("alpha").resolve("waited-for").toString();
+        Shell.startDetached(
+                home.resolve("guest.log"),
+                Map.of(),
+                List.of("ip", "netns", "exec", lab.namespace("alpha"), "touch", file));
+        awaitCondition(() ->
+                new NodeProcesses(lab.namespace("alpha"))
+                        .all().stream()
+                                .anyMatch(process ->
+                                        process.state() == 'D'
+                                                && process.commandLine().startsWith("touch")));
+    }
+
+    /** Loop devices on files below a folder. */
+    static List<String> loopDeviceFilesUnder(Path directory) {
+        return Shell.run("losetup", "--list", "--noheadings", "--output", "BACK-FILE")
+                .lines()
+                .filter(file -> file.startsWith(directory + "/"))
+                .toList();
+    }
+
+    /** A node may be late, on a busy machine for a second and more. */
+    static void awaitAllReady(Lab lab) {
+        awaitCondition(() -> lab.status().isReady());
+    }
+
+    static void awaitCondition(BooleanSupplier condition) {
+        var deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (!condition.getAsBoolean()) {
+            assertThat(System.nanoTime()).as("in time").isLessThan(deadline);
+            Shell.sleep(50);
+        }
+    }
+}

@@ -1,0 +1,112 @@
+package dev.belay.persistence.kryo;
+
+import com.esotericsoftware.kryo.Kryo;
+import com.esotericsoftware.kryo.KryoException;
+import com.esotericsoftware.kryo.Serializer;
+import com.esotericsoftware.kryo.io.Input;
+import com.esotericsoftware.kryo.io.Output;
+import dev.belay.cluster.ClusterVersion;
+import java.util.Objects;
+
+/**
+ * Bytes of a record that gets more components in later versions. They begin with the number of
+ * components, which follow in the order of their declaration.
+ *
+ * <p>A component that was added later is left out while it, and all after it, are as usual. So an
+ * older node reads what a newer one wrote, as long as nobody uses what is new. If somebody does,
+ * the older node says so instead of forgetting it.
+ */
+final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
+    private final Class<R> type;
+    private final RecordLayout layout;
+    private final Object[] defaults;
+    private final int initialCount;
+
+    /** How many components each cluster version has, from the second on. */
+    private final int[] laterCounts;
+
+    /**
+     * @param defaults has the values of components that the bytes lack
+     * @param initialCount how many components have always been there
+     */
+    ExtensibleRecordSerializer(R defaults, int initialCount, int... laterCounts) {
+        type = classOf(defaults);
+        layout = RecordLayout.of(type);
+        this.laterCounts = laterCounts.clone();
+        int registeredCount = laterCounts.length == 0 ? initialCount : laterCounts[laterCounts.length - 1];
+        if (registeredCount != layout.size()) {
+            throw new IllegalArgumentException(
+                    "%s is registered with %d components but has %d. Add the component count for cluster version %d to its registration"
+                            .formatted(
+                                    type.getSimpleName(),
+                                    registeredCount,
+                                    layout.size(),
+                                    ClusterVersion.NEWEST));
+        }
+        this.defaults = layout.values(defaults);
+        this.initialCount = initialCount;
+    }
+
+    @SuppressWarnings("unchecked") // the class of an object is that of its type
+    private static <R> Class<R> classOf(R object) {
+        return (Class<R>) object.getClass();
+    }
+
+    @Override
+    public void write(Kryo kryo, Output out, R object) {
+        var values = layout.values(object);
+        int count = countToWrite(values);
+        out.writeVarInt(count, true);
+        for (int i = 0; i < count; i++) {
+            kryo.writeObject(out, values[i], serializer(kryo, i));
+        }
+    }
+
+    @Override
+    public R read(Kryo kryo, Input in, Class<? extends R> requestedType) {
+        int count = in.readVarInt(true);
+        if (count < initialCount || count > layout.size()) {
+            throw new KryoException(
+                    "Expected %d to %d fields of %s, but got %d%s"
+                            .formatted(
+                                    initialCount,
+                                    layout.size(),
+                                    type.getSimpleName(),
+                                    count,
+                                    count > initialCount
+                                            ? " (written by a newer version of Belay)"
+                                            : ""));
+        }
+        var values = defaults.clone();
+        for (int i = 0; i < count; i++) {
+            values[i] = kryo.readObject(in, layout.type(i), serializer(kryo, i));
+        }
+        return type.cast(layout.create(values));
+    }
+
+    Class<R> type() {
+        return type;
+    }
+
+    /** The first cluster version that has all components of this record that are not as usual. */
+    int requiredVersion(Record object) {
+        int usedCount = countToWrite(layout.values(object));
+        int version = ClusterVersion.FIRST;
+        for (int supportedCount = initialCount; supportedCount < usedCount; version++) {
+            supportedCount = laterCounts[version - ClusterVersion.FIRST];
+        }
+        return version;
+    }
+
+    private int countToWrite(Object[] values) {
+        int count = values.length;
+        while (count > initialCount && Objects.equals(values[count - 1], defaults[count - 1])) {
+            count--;
+        }
+        return count;
+    }
+
+    private Serializer<?> serializer(Kryo kryo, int index) {
+        return kryo.getSerializer(layout.type(index));
+    }
+}

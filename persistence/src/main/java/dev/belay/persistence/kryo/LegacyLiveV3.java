@@ -1,0 +1,27 @@
+package dev.belay.persistence.kryo;
+
+import dev.belay.model.WireName;
+import dev.belay.decision.QemuInfo;
+import dev.belay.decision.server.FailureHistory;
+import dev.belay.decision.server.ServerState.FencingSuspension;
+import dev.belay.decision.server.ServerState.Live;
+import dev.belay.decision.server.ServerState.Maintenance;
+import dev.belay.decision.server.ServerState.Reservation;
+import dev.belay.decision.server.ServerState.Server;
+import dev.belay.model.VmName;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/** {@code server.state.Live/3}: what was stored before a server told how its parts are. */
+record LegacyLiveV3(
+        Server server,
+        Map<VmName, Reservation> reservations,
+        @WireName("losses") FailureHistory failureHistory,
+        @WireName("freeze") Optional<FencingSuspension> fencingSuspension,
+        Optional<Maintenance> maintenance,
+        Optional<QemuInfo> qemu) {
+    Live toCurrent() {
+        return new Live(server, reservations, failureHistory, fencingSuspension, maintenance, qemu, List.of());
+    }
+}

@@ -1,0 +1,115 @@
+package dev.belay.persistence.kryo;
+
+import dev.belay.model.WireName;
+import dev.belay.decision.Failover;
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.Vm.SecondarySearch;
+import dev.belay.decision.vm.state.Vm.Problem;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.DesiredState;
+import dev.belay.model.Epoch;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmSpec;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * A VM as the first two releases stored it: all in one record, and nothing in it told how many
+ * components it has. Format 1 had no word of what is wrong with a VM nor of how it ends, and its
+ * disks could not be read-only, come later or outlive it. Nothing is ever added here.
+ */
+record LegacyVm(
+        VmSpec spec,
+        DesiredState desired,
+        boolean deleting,
+        Epoch epoch,
+        int failures,
+        int failoverCount,
+        Optional<Failover> failover,
+        List<Failover> reports,
+        @WireName("legs") Set<ServerName> upToDateServers,
+        @WireName("ending") List<RunRight> terminatingReplicas,
+        @WireName("pursuit") SecondarySearch secondarySearch,
+        Optional<RunRight> mirror,
+        @WireName("past") DiskHistory diskHistory,
+        @WireName("trouble") Optional<Problem> problem) {
+
+    /** What was in a VM, or in an event about one, that has another form today. */
+    static final LegacyFormat<?>[] FORMAT_1 = nestedFormats(1);
+
+    static final LegacyFormat<?>[] FORMAT_2 = nestedFormats(2);
+
+    private static LegacyFormat<?>[] nestedFormats(int format) {
+        return Stream.of(
+                        LegacyFormat.withoutComponentCount(
+                                        of(SerializationDefaults.VM),
+                                        wireNames(
+                                                "spec desired deleting epoch failures failoverCount failover reports legs ending pursuit mirror past",
+                                                format == 1 ? "" : "trouble"))
+                                .mapTo(Vm.class, LegacyVm::toCurrent, LegacyVm::of),
+                        LegacyFormat.withoutComponentCount(
+                                SerializationDefaults.SPEC,
+                                wireNames(
+                                        "name cpus memoryMiB boot disks nics level placement priority latencyBudgetMillis",
+                                        format == 1 ? "" : "shutdown")),
+                        LegacyFormat.withoutComponentCount(
+                                SerializationDefaults.DISK,
+                                wireNames(
+                                        "name kind path format sizeMiB",
+                                        format == 1 ? "" : "readOnly")),
+                        LegacyFormat.withoutComponentCount(
+                                SerializationDefaults.DISK_HISTORY,
+                                wireNames("before ran", format == 1 ? "" : "heirTo fresh kept legacy")),
+                        LegacyFormat.withoutComponentCount(SerializationDefaults.ORPHANED_DISKS, wireNames("disks newest of taken", "")),
+                        LegacyFormat.withoutComponentCount(SerializationDefaults.PROBLEM, wireNames("since what", "")),
+                        LegacyFormat.withoutComponentCount(SerializationDefaults.SECONDARY_SEARCH, wireNames("failures refusals", "")),
+                        LegacyFormat.withoutComponentCount(SerializationDefaults.NIC, wireNames("bridge mac address", "")),
+                        LegacyFormat.withoutComponentCount(SerializationDefaults.BOOT, wireNames("kernel initrd commandLine", "")),
+                        LegacyFormat.withoutComponentCount(SerializationDefaults.PLACEMENT, wireNames("only prefer avoid", "")),
+                        LegacyFormat.withoutComponentCount(SerializationDefaults.SHUTDOWN, wireNames("onPowerOff seconds", "")))
+                .toArray(LegacyFormat<?>[]::new);
+    }
+
+    private static LegacyVm of(Vm vm) {
+        return new LegacyVm(
+                vm.spec(),
+                vm.desired(),
+                vm.deleting(),
+                vm.epoch(),
+                vm.failures(),
+                vm.failoverCount(),
+                vm.failover(),
+                vm.reports(),
+                vm.upToDateServers(),
+                vm.terminatingReplicas(),
+                vm.secondarySearch(),
+                vm.mirror(),
+                vm.diskHistory(),
+                vm.problem());
+    }
+
+    private static List<String> wireNames(String commonNames, String format2Names) {
+        return Stream.of((commonNames + " " + format2Names).trim().split(" ")).toList();
+    }
+
+    private Vm toCurrent() {
+        return new Vm(
+                new Vm.Intent(spec, desired, deleting, Optional.empty()),
+                epoch,
+                new Vm.FailureHistory(failures, failoverCount, failover, reports),
+                new Vm.DiskState(upToDateServers, diskHistory),
+                new Vm.PeerState(secondarySearch, mirror, terminatingReplicas),
+                problem);
+    }
+
+    /** {@code vm.state.Absent/1}. */
+    record Absent(@WireName("last") Epoch lastEpoch) {
+        VmState.Absent toCurrent() {
+            return new VmState.Absent(lastEpoch);
+        }
+    }
+}

@@ -1,0 +1,39 @@
+package dev.belay.persistence.kryo;
+
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.OrphanedDisks;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.model.DesiredState;
+import dev.belay.model.DiskKind;
+import dev.belay.model.DiskSpec;
+import dev.belay.model.Epoch;
+import dev.belay.model.KernelBoot;
+import dev.belay.model.NicSpec;
+import dev.belay.model.Placement;
+import dev.belay.model.ShutdownPolicy;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * A VM for which nobody asked anything special, and its parts. What is stored of other VMs may lack
+ * components that came later: then they are as here. So what is here never changes.
+ */
+final class SerializationDefaults {
+    static final VmSpec SPEC = VmSpec.of(new VmName("unnamed"), 0);
+    static final DiskSpec DISK = new DiskSpec("", DiskKind.SHARED, Optional.empty(), "", 0);
+    static final NicSpec NIC = new NicSpec("", "", Optional.empty());
+    static final KernelBoot BOOT = new KernelBoot("", "", "");
+    static final Placement PLACEMENT = Placement.ANYWHERE;
+    static final ShutdownPolicy SHUTDOWN = ShutdownPolicy.DEFAULT;
+    static final DiskHistory DISK_HISTORY = DiskHistory.NONE;
+    static final OrphanedDisks ORPHANED_DISKS = new OrphanedDisks(List.of(), Set.of(), List.of(), false);
+    static final Vm.Problem PROBLEM = new Vm.Problem(Instant.EPOCH, "");
+    static final Vm.SecondarySearch SECONDARY_SEARCH = Vm.SecondarySearch.NONE;
+    static final Vm VM = Vm.create(SPEC, DesiredState.STOPPED, Epoch.NONE);
+
+    private SerializationDefaults() {}
+}

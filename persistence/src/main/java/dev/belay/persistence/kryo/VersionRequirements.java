@@ -1,0 +1,53 @@
+package dev.belay.persistence.kryo;
+
+import dev.belay.cluster.ClusterVersion;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Tells from which cluster version on all nodes understand an object. */
+final class VersionRequirements {
+    /** By classes and constants of enums; what is not in here was there from the beginning. */
+    private final Map<Object, Integer> introducedIn = new HashMap<>();
+
+    private final Map<Class<?>, ExtensibleRecordSerializer<?>> extensibleSerializers = new HashMap<>();
+
+    void setIntroducedIn(int version, Object typeOrConstant) {
+        introducedIn.put(typeOrConstant, version);
+    }
+
+    void addExtensible(ExtensibleRecordSerializer<?> serializer) {
+        extensibleSerializers.put(serializer.type(), serializer);
+    }
+
+    Optional<ExtensibleRecordSerializer<?>> extensibleSerializer(Class<?> type) {
+        return Optional.ofNullable(extensibleSerializers.get(type));
+    }
+
+    /** The first cluster version whose build understands the value and all that is in it. */
+    int requiredVersion(@Nullable Object value) {
+        return switch (value) {
+            case Optional<?> optional -> optional.map(this::requiredVersion).orElse(ClusterVersion.FIRST);
+            case Collection<?> items -> maxRequiredVersion(items.stream());
+            case Map<?, ?> map ->
+                    Math.max(maxRequiredVersion(map.keySet().stream()), maxRequiredVersion(map.values().stream()));
+            case Record record -> {
+                var serializer = extensibleSerializers.get(record.getClass());
+                int typeVersion = introducedIn.getOrDefault(record.getClass(), ClusterVersion.FIRST);
+                int recordVersion = serializer == null ? typeVersion : Math.max(typeVersion, serializer.requiredVersion(record));
+                var values = RecordLayout.of(record.getClass()).values(record);
+                yield Math.max(recordVersion, maxRequiredVersion(Arrays.stream(values)));
+            }
+            case Enum<?> constant -> introducedIn.getOrDefault(constant, ClusterVersion.FIRST);
+            case null, default -> ClusterVersion.FIRST;
+        };
+    }
+
+    private int maxRequiredVersion(Stream<?> values) {
+        return values.mapToInt(this::requiredVersion).max().orElse(ClusterVersion.FIRST);
+    }
+}

@@ -1,0 +1,51 @@
+package dev.belay.persistence.raft;
+
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tells listeners that there is something new, on a thread of its own: never on the one that
+ * applies entries. News that come faster than listeners work are told once.
+ */
+final class AppendNotifier implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(AppendNotifier.class);
+
+    private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
+    private final AtomicBoolean scheduled = new AtomicBoolean();
+    private final ExecutorService executor =
+            Executors.newSingleThreadExecutor(
+                    Thread.ofPlatform().name("journal-news").daemon().factory());
+
+    Runnable addListener(Runnable listener) {
+        listeners.add(listener);
+        return () -> listeners.remove(listener);
+    }
+
+    void notifyListeners() {
+        if (!executor.isShutdown() && scheduled.compareAndSet(false, true)) {
+            executor.execute(this::runListeners);
+        }
+    }
+
+    private void runListeners() {
+        // This comes before the listeners look, so that what comes while they do is told again.
+        scheduled.set(false);
+        for (var listener : listeners) {
+            try {
+                listener.run();
+            } catch (RuntimeException e) {
+                LOG.warn("Cluster log listener failed", e);
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        executor.shutdown();
+    }
+}

@@ -1,0 +1,47 @@
+package dev.belay.persistence.kryo;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.RecordComponent;
+import java.lang.reflect.Type;
+import java.util.Arrays;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** What is registered can be written: a part that was forgotten shows here, not in a cluster. */
+class NestedTypeRegistrationTest {
+    @Test
+    void nestedTypesOfRegisteredRecordsAreRegistered() {
+        var registered =
+                TypeTable.of(List.of(new ModelTypes(), new DecisionTypes(), new MessageTypes()))
+                        .classes()
+                        .values();
+        assertThat(
+                        registered.stream()
+                                .filter(Class::isRecord)
+                                .flatMap(NestedTypeRegistrationTest::referencedTypes)
+                                .flatMap(NestedTypeRegistrationTest::recordsAndEnumsIn)
+                                .distinct())
+                .isNotEmpty()
+                .isSubsetOf(registered);
+    }
+
+    /** A question to a server names its answer in the interface that it implements. */
+    private static Stream<Type> referencedTypes(Class<?> type) {
+        return Stream.concat(
+                Arrays.stream(type.getRecordComponents()).map(RecordComponent::getGenericType),
+                Arrays.stream(type.getGenericInterfaces()));
+    }
+
+    /** Belay's own records and enums in it. */
+    private static Stream<Class<?>> recordsAndEnumsIn(Type type) {
+        return switch (type) {
+            case ParameterizedType parameterized ->
+                    Arrays.stream(parameterized.getActualTypeArguments()).flatMap(NestedTypeRegistrationTest::recordsAndEnumsIn);
+            case Class<?> plainClass when plainClass.isRecord() || plainClass.isEnum() -> Stream.of(plainClass);
+            default -> Stream.empty();
+        };
+    }
+}

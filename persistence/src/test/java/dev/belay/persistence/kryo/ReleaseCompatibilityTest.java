@@ -1,0 +1,297 @@
+package dev.belay.persistence.kryo;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.ConfigValueFactory;
+import dev.belay.cluster.ClusterVersion;
+import dev.belay.decision.cluster.ClusterState;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.persistence.kryo.testing.RandomValueGenerator;
+import dev.belay.persistence.kryo.testing.ReleaseClassLoader;
+import java.io.IOException;
+import java.lang.reflect.Modifier;
+import java.lang.reflect.Proxy;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.apache.pekko.actor.ActorSystem;
+import org.apache.pekko.actor.BootstrapSetup;
+import org.apache.pekko.actor.ExtendedActorSystem;
+import org.apache.pekko.actor.setup.ActorSystemSetup;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.javadsl.Adapter;
+import org.apache.pekko.serialization.SerializerWithStringManifest;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Nodes of the release before this one, whose own classes are at work here, understand all that
+ * this build stores and sends until the cluster has the next version; and this build understands
+ * them.
+ */
+@Tag("update")
+class ReleaseCompatibilityTest {
+    /** Class names in the last release's jars. They do not follow renames. */
+    private static final ClassNames RELEASED_NAMES =
+            new ClassNames(
+                    "dev.belay.persistence.kryo.KryoSerializer",
+                    List.of(
+                            "dev.belay.persistence.kryo.ModelTypes",
+                            "dev.belay.persistence.kryo.DecisionTypes",
+                            "dev.belay.persistence.kryo.MessageTypes"),
+                    List.of(
+                            "dev.belay.decision.cluster.ClusterState",
+                            "dev.belay.decision.server.ServerState",
+                            "dev.belay.decision.vm.state.VmState"));
+
+    private static final ClassNames CURRENT_NAMES =
+            new ClassNames(
+                    KryoSerializer.class.getName(),
+                    List.of(
+                            ModelTypes.class.getName(),
+                            DecisionTypes.class.getName(),
+                            MessageTypes.class.getName()),
+                    List.of(
+                            ClusterState.class.getName(),
+                            ServerState.class.getName(),
+                            VmState.class.getName()));
+
+    private static final KryoCodec CODEC =
+            KryoCodec.of(List.of(new ModelTypes(), new DecisionTypes(), new MessageTypes()));
+    private static final int SAMPLES_PER_TYPE = 300;
+
+    private static Node releasedNode;
+    private static Node currentNode;
+
+    /**
+     * @param initialCount how many components the record has always had
+     */
+    private record ExtensibleRecord(Object defaults, int initialCount) {}
+
+    private record ClassNames(String serializer, List<String> registrars, List<String> states) {}
+
+    /** One build's serializer, as a node of it has it. */
+    private record Node(
+            ClassLoader classLoader,
+            ClassNames names,
+            ActorSystem system,
+            SerializerWithStringManifest serializer,
+            Map<Class<?>, ExtensibleRecord> extensibleRecords)
+            implements AutoCloseable {
+        static Node of(ClassLoader classLoader, ClassNames names) throws ReflectiveOperationException {
+            var config =
+                    ConfigFactory.load()
+                            .withValue("belay.kryo.types", ConfigValueFactory.fromIterable(names.registrars()));
+            var system =
+                    ActorSystem.create(
+                            "belay",
+                            ActorSystemSetup.create(
+                                    BootstrapSetup.create(config).withClassloader(classLoader),
+                                    new VersionSetup(() -> ClusterVersion.OLDEST)));
+            var serializer =
+                    classLoader.loadClass(names.serializer())
+                            .getConstructor(ExtendedActorSystem.class)
+                            .newInstance(system);
+            return new Node(
+                    classLoader, names, system, (SerializerWithStringManifest) serializer, new HashMap<>());
+        }
+
+        /** What it stores and sends, by the names of that, and all that may be in it by numbers. */
+        Map<Object, Class<?>> registeredTypes() throws ReflectiveOperationException {
+            var registered = new LinkedHashMap<Object, Class<?>>();
+            for (var name : names.registrars()) {
+                var registrar = classLoader.loadClass(name);
+                var registerMethod =
+                        Stream.of(registrar.getInterfaces()[0].getMethods())
+                                .filter(method -> Modifier.isAbstract(method.getModifiers()))
+                                .findFirst()
+                                .orElseThrow();
+                var registry =
+                        Proxy.newProxyInstance(
+                                classLoader,
+                                registerMethod.getParameterTypes(),
+                                (_, _, arguments) -> {
+                                    recordRegistration(arguments, registered);
+                                    return null;
+                                });
+                registerMethod.invoke(registrar.getConstructor().newInstance(), registry);
+            }
+            return registered;
+        }
+
+        /** Recognizes a registration by its arguments, as method names may differ between builds. */
+        private void recordRegistration(Object[] arguments, Map<Object, Class<?>> registered) {
+            if (!(arguments[0] instanceof Integer id)) {
+                return;
+            }
+            switch (arguments[1]) {
+                case String manifest -> {
+                    registered.put(id, (Class<?>) arguments[2]);
+                    registered.put(manifest, (Class<?>) arguments[2]);
+                }
+                case Class<?> type -> registered.put(id, type);
+                case Record defaults -> {
+                    registered.put(id, defaults.getClass());
+                    extensibleRecords.put(defaults.getClass(), new ExtensibleRecord(defaults, (int) arguments[2]));
+                }
+                default -> {}
+            }
+        }
+
+        /** The same record as nobody could tell it from an older one. */
+        Object withoutAddedComponents(Object value) {
+            var extensible = extensibleRecords.get(value.getClass());
+            if (extensible == null) {
+                return value;
+            }
+            var layout = RecordLayout.of(value.getClass());
+            var values = layout.values(extensible.defaults());
+            System.arraycopy(layout.values(value), 0, values, 0, extensible.initialCount());
+            return layout.create(values);
+        }
+
+        RandomValueGenerator valueGenerator() throws ReflectiveOperationException {
+            var states = new ArrayList<Class<?>>();
+            for (var name : names.states()) {
+                states.add(classLoader.loadClass(name));
+            }
+            return new RandomValueGenerator(
+                    new Random(1),
+                    Adapter.toTyped(system.deadLetters()),
+                    states,
+                    Set.copyOf(registeredTypes().values())::contains);
+        }
+
+        @Override
+        public void close() {
+            system.terminate();
+        }
+    }
+
+    @BeforeAll
+    static void start() throws Exception {
+        releasedNode = Node.of(ReleaseClassLoader.forLastRelease(), RELEASED_NAMES);
+        currentNode = Node.of(ReleaseCompatibilityTest.class.getClassLoader(), CURRENT_NAMES);
+    }
+
+    @AfterAll
+    static void stop() throws IOException {
+        releasedNode.close();
+        currentNode.close();
+        ((ReleaseClassLoader) releasedNode.classLoader()).close();
+    }
+
+    @Test
+    void lastReleaseReadsValuesFromCurrentBuild() throws Exception {
+        assertThat(roundTripFailures(currentNode, releasedNode))
+                .as("say in a KryoTypes with since(…) or growing(…) what older nodes do not know")
+                .isEmpty();
+    }
+
+    @Test
+    void currentBuildReadsValuesFromLastRelease() throws Exception {
+        assertThat(roundTripFailures(releasedNode, currentNode)).isEmpty();
+    }
+
+    /** What comes back from the other node as something else, or not at all; by its name. */
+    private static Map<String, String> roundTripFailures(Node from, Node to) throws Exception {
+        var failures = new TreeMap<String, String>();
+        var generator = from.valueGenerator();
+        for (var registration : from.registeredTypes().entrySet()) {
+            if (!(registration.getKey() instanceof String manifest)) {
+                continue;
+            }
+            int sentCount = 0;
+            for (int i = 0; i < SAMPLES_PER_TYPE; i++) {
+                // Of what has many new components, hardly any value would have none of them.
+                var value =
+                        i % 2 == 0
+                                ? generator.generate(registration.getValue())
+                                : generator.generate(registration.getValue(), from::withoutAddedComponents);
+                if (from != currentNode || requiredVersion(value) <= ClusterVersion.OLDEST) {
+                    sentCount++;
+                    roundTripError(from, to, value).ifPresent(error -> failures.putIfAbsent(manifest, error));
+                }
+            }
+            if (sentCount == 0 && !isNewSinceLastRelease(registration.getValue())) {
+                failures.put(manifest, "is never said in a way that the other node knows");
+            }
+        }
+        return failures;
+    }
+
+    private static int requiredVersion(Object value) {
+        return CODEC.requiredVersion(value);
+    }
+
+    /** Whether the whole type is new. It may have been renamed, or moved to another package. */
+    private static boolean isNewSinceLastRelease(Class<?> type) throws ReflectiveOperationException {
+        var releasedTypes = releasedNode.registeredTypes();
+        return currentNode.registeredTypes().entrySet().stream()
+                .filter(entry -> entry.getValue().equals(type))
+                .noneMatch(entry -> releasedTypes.containsKey(entry.getKey()));
+    }
+
+    /** Compares values of two builds by position, because a round trip would undo a swap. */
+    private static boolean matches(Object sent, Object received) {
+        return switch (sent) {
+            case Record _ -> {
+                var sentValues = RecordLayout.of(sent.getClass()).values(sent);
+                var receivedValues = RecordLayout.of(received.getClass()).values(received);
+                yield IntStream.range(0, Math.min(sentValues.length, receivedValues.length))
+                        .allMatch(i -> matches(sentValues[i], receivedValues[i]));
+            }
+            case Optional<?> value ->
+                    matches(value.stream().toList(), ((Optional<?>) received).stream().toList());
+            case Map<?, ?> map -> matches(map.entrySet(), ((Map<?, ?>) received).entrySet());
+            case Map.Entry<?, ?> entry ->
+                    received instanceof Map.Entry<?, ?> receivedEntry
+                            && matches(entry.getKey(), receivedEntry.getKey())
+                            && matches(entry.getValue(), receivedEntry.getValue());
+            case Collection<?> items ->
+                    received instanceof Collection<?> receivedItems
+                            && items.size() == receivedItems.size()
+                            && items.stream().allMatch(item -> hasMatch(item, receivedItems));
+            case Enum<?> constant -> constant.name().equals(((Enum<?>) received).name());
+            case ActorRef<?> _ -> true;
+            default -> Objects.deepEquals(sent, received);
+        };
+    }
+
+    private static boolean hasMatch(Object sent, Collection<?> received) {
+        return received.stream().anyMatch(item -> matches(sent, item));
+    }
+
+    private static Optional<String> roundTripError(Node from, Node to, Object value) {
+        try {
+            var manifest = from.serializer().manifest(value);
+            var received = to.serializer().fromBinary(from.serializer().toBinary(value), manifest);
+            if (!matches(value, received)) {
+                return Optional.of(value + " was read as " + received);
+            }
+            var returned =
+                    from.serializer()
+                            .fromBinary(
+                                    to.serializer().toBinary(received), to.serializer().manifest(received));
+            return returned.equals(value)
+                    ? Optional.empty()
+                    : Optional.of(value + " came back as " + returned);
+        } catch (IOException | RuntimeException e) {
+            return Optional.of(value + ": " + e);
+        }
+    }
+}

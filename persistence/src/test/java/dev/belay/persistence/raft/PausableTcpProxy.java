@@ -1,0 +1,92 @@
+package dev.belay.persistence.raft;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Passes on what comes to one address to the same port of another one. While it holds that back,
+ * nobody is told, as with a cable that is cut.
+ */
+final class PausableTcpProxy implements AutoCloseable {
+    private final ServerSocket server;
+    private final InetSocketAddress target;
+    private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
+    private volatile CompletableFuture<Boolean> resumed = CompletableFuture.completedFuture(true);
+
+    PausableTcpProxy(String listenHost, String targetHost, int port) throws IOException {
+        target = new InetSocketAddress(targetHost, port);
+        server = new ServerSocket();
+        server.setReuseAddress(true);
+        server.bind(new InetSocketAddress(listenHost, port));
+        Thread.ofVirtual().start(this::accept);
+    }
+
+    void pause() {
+        resumed = new CompletableFuture<>();
+    }
+
+    void resume() {
+        resumed.complete(true);
+    }
+
+    private void accept() {
+        try {
+            while (true) {
+                var client = server.accept();
+                sockets.add(client);
+                Thread.ofVirtual().start(() -> connect(client));
+            }
+        } catch (IOException _) {
+            // It is closed.
+        }
+    }
+
+    private void connect(Socket client) {
+        try {
+            var upstream = new Socket();
+            sockets.add(upstream);
+            upstream.connect(target);
+            Thread.ofVirtual().start(() -> forward(upstream, client));
+            forward(client, upstream);
+        } catch (IOException _) {
+            close(client);
+        }
+    }
+
+    private void forward(Socket from, Socket to) {
+        var bytes = new byte[1 << 16];
+        try {
+            for (int n = from.getInputStream().read(bytes);
+                    n >= 0;
+                    n = from.getInputStream().read(bytes)) {
+                resumed.join();
+                to.getOutputStream().write(bytes, 0, n);
+            }
+        } catch (IOException _) {
+            // One of the two is gone, and so is the other.
+        }
+        close(from);
+        close(to);
+    }
+
+    private void close(Socket socket) {
+        sockets.remove(socket);
+        try {
+            socket.close();
+        } catch (IOException _) {
+            // It is as good as closed.
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        server.close();
+        resume();
+        sockets.forEach(this::close);
+    }
+}

@@ -1,0 +1,114 @@
+package dev.belay.persistence.raft;
+
+import static dev.belay.persistence.raft.TestVoters.event;
+import static dev.belay.persistence.raft.TestVoters.get;
+import static dev.belay.persistence.raft.TestVoters.readEventTexts;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.model.ServerName;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.UUID;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+
+/**
+ * A voter whose folder is replaced by an older copy of itself, as a snapshot of its machine does.
+ */
+@Execution(ExecutionMode.CONCURRENT)
+class RolledBackVoterTest {
+    @TempDir Path directory;
+
+    /** The voter c lacks an entry that a and b acknowledged, and b forgets it. */
+    @Test
+    void rolledBackVoterCannotElectLeaderThatLacksCommittedEntry() throws IOException {
+        try (var voters = TestVoters.start(directory, 3)) {
+            write(voters.journal("a"), 1);
+            awaitAge(voters, "c", "b", 1);
+            voters.stop("b");
+            DirectoryTrees.copy(voters.directory("b"), directory.resolve("copy"));
+            long ageInCopy = new VoterAges(directory.resolve("copy").resolve("voters-ages")).get("b");
+            voters.start("b");
+            awaitAge(voters, "c", "b", ageInCopy + 1);
+            voters.stop("c");
+            write(voters.journal("a"), 2);
+            voters.stop("a");
+            voters.stop("b");
+            rollBack(voters, "b");
+
+            voters.start("b");
+            voters.start("c");
+
+            await().atMost(TestVoters.TIMEOUT)
+                    .until(() -> Files.exists(voters.directory("b").resolve("was-set-back")));
+            assertThat(voters.journal("b").voterProblem().orElseThrow()).contains("rolled back");
+            assertThat(voters.journal("b").recordBoot(new ServerName("b"), UUID.randomUUID()))
+                    .as("joins no cluster with what it has")
+                    .failsWithin(TestVoters.TIMEOUT);
+            assertThat(voters.rolledBackNodes).containsExactly("b");
+            voters.start("a");
+            assertThat(readEventTexts(voters.journal("c"), "vm|a")).containsExactly("e1", "e2");
+
+            // The others let it begin anew, and then it carries a majority again.
+            await().atMost(TestVoters.TIMEOUT).until(() -> !voters.fatalErrors.isEmpty());
+            assertThat(voters.fatalErrors).singleElement().asString().contains("rolled back", "resync");
+            voters.stop("b");
+            voters.start("b");
+            await().atMost(TestVoters.TIMEOUT)
+                    .until(() ->
+                            voters.journal("b").newestOffset() == 2
+                                    && !Files.exists(voters.directory("b").resolve("begins-anew")));
+            voters.stop("a");
+            write(voters.journal("b"), 3);
+            assertThat(readEventTexts(voters.journal("c"), "vm|a")).containsExactly("e1", "e2", "e3");
+            assertThat(voters.dataLossErrors).isEmpty();
+        }
+    }
+
+    @Test
+    void rolledBackVoterStaysInactiveAfterRestart() throws IOException {
+        try (var voters = TestVoters.start(directory, 3)) {
+            write(voters.journal("a"), 1);
+            awaitAge(voters, "c", "b", 1);
+            voters.stop("b");
+            DirectoryTrees.copy(voters.directory("b"), directory.resolve("copy"));
+            long ageInCopy = new VoterAges(directory.resolve("copy").resolve("voters-ages")).get("b");
+            voters.start("b");
+            awaitAge(voters, "c", "b", ageInCopy + 1);
+            voters.stopAll();
+            rollBack(voters, "b");
+            voters.start("c");
+            voters.start("b");
+            await().atMost(TestVoters.TIMEOUT)
+                    .until(() -> Files.exists(voters.directory("b").resolve("was-set-back")));
+
+            voters.stop("b");
+            voters.start("b");
+
+            assertThat(voters.journal("b").voterProblem().orElseThrow()).contains("rolled back");
+            voters.start("a");
+            write(voters.journal("c"), 2);
+        }
+    }
+
+    private void rollBack(TestVoters voters, String name) throws IOException {
+        DirectoryTrees.delete(voters.directory(name));
+        DirectoryTrees.copy(directory.resolve("copy"), voters.directory(name));
+    }
+
+    /** A voter that started tells all others its new age at once, and not with the next step. */
+    private static void awaitAge(TestVoters voters, String observer, String voter, long age) {
+        var agesFile = voters.directory(observer).resolve("voters-ages");
+        await().atMost(TestVoters.TIMEOUT)
+                .until(() -> Files.exists(agesFile) && new VoterAges(agesFile).get(voter) >= age);
+    }
+
+    private static void write(RaftJournal journal, long sequenceNr) {
+        assertThat(get(journal.append(event("vm|a", sequenceNr, "e" + sequenceNr))))
+                .isEqualTo(new JournalReply.Done());
+    }
+}

@@ -1,0 +1,159 @@
+package dev.belay.persistence.raft;
+
+import static dev.belay.persistence.raft.TestVoters.event;
+import static dev.belay.persistence.raft.TestVoters.get;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.model.Incarnation;
+import dev.belay.model.ServerName;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * The disk of the journal's leader neither works nor fails: whoever writes to it waits, as with a
+ * dying disk or a controller that hangs. Needs root, for a file system that can be frozen.
+ */
+@Tag("journal")
+class StalledLeaderDiskTest {
+    /** On a busy machine. */
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    private static final int DISK_BYTES = 64 << 20;
+    private static final int ENTRIES_TO_FORCE_COMMIT = 300;
+
+    @TempDir Path directory;
+
+    private final Deque<Path> disks = new ArrayDeque<>();
+
+    @Test
+    void leadershipMovesAndWritesContinueWhenLeaderDiskStalls() throws Exception {
+        try (var voters = TestVoters.createUnstarted(directory, 3, settings -> settings)) {
+            for (var name : voters.names()) {
+                mount(voters, name);
+                voters.start(name);
+            }
+            long eventCount = write(voters, voters.awaitLeader(), 0);
+            var stalledVoter = voters.awaitLeader();
+            var healthyVoters = voters.names().stream().filter(name -> !name.equals(stalledVoter)).toList();
+
+            freeze(voters, stalledVoter);
+            try {
+                eventCount = write(voters, healthyVoters.getFirst(), eventCount);
+                await().atMost(TIMEOUT)
+                        .untilAsserted(() ->
+                                assertThat(voters.journal(healthyVoters.getFirst()).leader())
+                                        .get()
+                                        .isIn(healthyVoters));
+                eventCount = write(voters, healthyVoters.getLast(), eventCount);
+                eventCount = write(voters, stalledVoter, eventCount);
+                await().atMost(TIMEOUT).until(() -> voters.journal(stalledVoter).voterProblem().isPresent());
+                assertThat(voters.journal(stalledVoter).voterProblem()).get().asString().contains("stalled");
+            } finally {
+                thaw(voters, stalledVoter);
+            }
+
+            eventCount = write(voters, stalledVoter, eventCount);
+            long expectedOffset = eventCount;
+            for (var name : voters.names()) {
+                await().atMost(TIMEOUT).until(() -> voters.journal(name).newestOffset() == expectedOffset);
+            }
+            assertThat(voters.fatalErrors).isEmpty();
+        }
+    }
+
+    /**
+     * Only what is applied is on the disk that stands still: the log goes on, until that fills up.
+     */
+    @Test
+    void leaderRenewsLeasesWhileItsStoreIsStalled() throws Exception {
+        try (var voters =
+                TestVoters.createUnstarted(
+                        directory,
+                        3,
+                        // The leader stays, on a busy machine, too.
+                        settings ->
+                                settings.withElectionTimeouts(
+                                        Duration.ofSeconds(3), Duration.ofSeconds(5)))) {
+            for (var name : voters.names()) {
+                mount(voters, name);
+                var log = Files.createDirectories(voters.directory(name).resolve("raft"));
+                run("mount", "-t", "tmpfs", "belay-test", log.toString());
+                disks.addFirst(log);
+                voters.start(name);
+            }
+            write(voters, voters.awaitLeader(), 0);
+            var stalledVoter = voters.awaitLeader();
+            var follower = voters.anyJournalExcept(stalledVoter);
+
+            freeze(voters, stalledVoter);
+            try {
+                for (int i = 0; i < ENTRIES_TO_FORCE_COMMIT; i++) {
+                    var _ = voters.journal(stalledVoter).append(event("vm|" + i, 1, "x"));
+                }
+                await().atMost(TIMEOUT)
+                        .until(() -> follower.newestOffset() == ENTRIES_TO_FORCE_COMMIT + 1);
+                assertThat(voters.journal(stalledVoter).newestOffset())
+                        .isLessThan(ENTRIES_TO_FORCE_COMMIT);
+                assertThat(voters.journal(stalledVoter).isLeader()).isTrue();
+                assertThat(get(follower.renew(new ServerName("alpha"), new Incarnation(1))))
+                        .isNotNull();
+            } finally {
+                thaw(voters, stalledVoter);
+            }
+            assertThat(voters.fatalErrors).isEmpty();
+        }
+    }
+
+    /** Repeated when nobody knows what became of it, until it is known to be stored. */
+    private static long write(TestVoters voters, String name, long eventCount) {
+        var command = event("vm|a", eventCount + 1, "x");
+        var successReplies = List.of(new JournalReply.Done(), new JournalReply.Conflict(eventCount + 1));
+        await().atMost(TIMEOUT)
+                .ignoreExceptionsInstanceOf(JournalException.OutcomeUnknown.class)
+                .until(() -> successReplies.contains(get(voters.journal(name).append(command))));
+        return eventCount + 1;
+    }
+
+    private void mount(TestVoters voters, String name) throws Exception {
+        var image = directory.resolve(name + ".img");
+        try (var file = new RandomAccessFile(image.toFile(), "rw")) {
+            file.setLength(DISK_BYTES);
+        }
+        run("mkfs.ext4", "-q", image.toString());
+        var disk = Files.createDirectories(voters.directory(name));
+        run("mount", "-o", "loop", image.toString(), disk.toString());
+        disks.addFirst(disk);
+    }
+
+    private static void freeze(TestVoters voters, String name) throws Exception {
+        run("fsfreeze", "--freeze", voters.directory(name).toString());
+    }
+
+    private static void thaw(TestVoters voters, String name) throws Exception {
+        run("fsfreeze", "--unfreeze", voters.directory(name).toString());
+    }
+
+    @AfterEach
+    void cleanUp() throws Exception {
+        for (var disk : disks) {
+            // Later, if need be: a closed voter may still hold a file of it.
+            run("umount", "--lazy", disk.toString());
+        }
+    }
+
+    private static void run(String... command) throws Exception {
+        var process =
+                new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
+        assertThat(process.waitFor()).as(String.join(" ", command)).isZero();
+    }
+}

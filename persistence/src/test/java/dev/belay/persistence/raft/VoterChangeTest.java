@@ -1,0 +1,261 @@
+package dev.belay.persistence.raft;
+
+import static dev.belay.persistence.raft.TestVoters.event;
+import static dev.belay.persistence.raft.TestVoters.get;
+import static dev.belay.persistence.raft.TestVoters.readEventTexts;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.persistence.raft.JournalSettings.BootstrapMode;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Collectors;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Voters of a journal that one of them founds alone come and go while others write. */
+@Tag("journal")
+class VoterChangeTest {
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(200);
+
+    @TempDir Path directory;
+
+    private final Map<String, String> addresses = new TreeMap<>();
+
+    @Test
+    void toleratesOneFailureAfterGrowingFromOneToThreeVoters() {
+        try (var voters = createVoters("a", "b.2", "c.3")) {
+            voters.start("a");
+            write(voters.journal("a"), 1);
+            voters.start("b.2");
+            // Of two neither may fail: so nobody comes in alone.
+            requestVoterChange(voters, "a", "b.2", "c.3");
+            assertThat(voterIds(voters, "a")).containsExactly("a");
+            assertThat(voters.journal("a").isOnlyVoter("a")).isTrue();
+
+            voters.start("c.3");
+            awaitVoters(voters, "a", "b.2", "c.3");
+            write(voters.journal("a"), 2);
+            await().atMost(TestVoters.TIMEOUT).until(() -> !voters.journal("a").isOnlyVoter("a"));
+            write(voters.journal("c.3"), 3);
+            await().atMost(TestVoters.TIMEOUT).until(() -> voters.journal("b.2").newestOffset() == 3);
+            voters.stop("a");
+
+            write(voters.journal("b.2"), 4);
+            assertThat(readEventTexts(voters.journal("c.3"), "vm|a")).containsExactly("e1", "e2", "e3", "e4");
+            assertThat(voters.journal("b.2").leader()).get().isIn("b", "c");
+            voters.start("a");
+            await().atMost(TestVoters.TIMEOUT).until(() -> voters.journal("a").newestOffset() == 4);
+            assertThat(voters.fatalErrors).isEmpty();
+            assertThat(voters.dataLossErrors).isEmpty();
+        }
+    }
+
+    @Test
+    void toleratesTwoFailuresAfterGrowingFromThreeToFiveVoters() {
+        try (var voters = createVoters("a", "b.2", "c.3", "d.4", "e.5")) {
+            voters.names().forEach(voters::start);
+            awaitVoters(voters, "a", "b.2", "c.3");
+            write(voters.journal("a"), 1);
+
+            awaitVoters(voters, "a", "b.2", "c.3", "d.4", "e.5");
+            voters.stop("a");
+            voters.stop("c.3");
+            write(voters.journal("e.5"), 2);
+
+            awaitVoters(voters, "b.2", "d.4", "e.5");
+            voters.stop("e.5");
+            write(voters.journal("d.4"), 3);
+            assertThat(readEventTexts(voters.journal("b.2"), "vm|a")).containsExactly("e1", "e2", "e3");
+            assertThat(voters.fatalErrors).isEmpty();
+        }
+    }
+
+    @Test
+    void replacesDeadVoterWhileWritesContinue() {
+        try (var voters = createVoters("a", "b.2", "c.3", "d.4")) {
+            for (var name : List.of("a", "b.2", "c.3")) {
+                voters.start(name);
+            }
+            awaitVoters(voters, "a", "b.2", "c.3");
+            var stopWriting = new AtomicBoolean();
+            var writer =
+                    CompletableFuture.supplyAsync(
+                            () ->
+                                    LongStream.iterate(1, i -> i + 1)
+                                            .peek(i -> write(voters.journal("b.2"), i))
+                                            .filter(_ -> stopWriting.get())
+                                            .findFirst()
+                                            .orElseThrow(),
+                            Thread::startVirtualThread);
+
+            voters.stop("a");
+            voters.start("d.4");
+            awaitVoters(voters, "b.2", "c.3", "d.4");
+            voters.stop("c.3");
+            stopWriting.set(true);
+
+            long lastSequenceNr = get(writer);
+            write(voters.journal("d.4"), lastSequenceNr + 1);
+            assertThat(readEventTexts(voters.journal("d.4"), "vm|a")).hasSize((int) lastSequenceNr + 1);
+            assertThat(voters.fatalErrors).isEmpty();
+        }
+    }
+
+    /** After a power cut in the moment of the change each has to know that it votes. */
+    @Test
+    void recoversWhenAllVotersRestartDuringChange() {
+        try (var voters = createVoters("a", "b.2", "c.3")) {
+            voters.start("a");
+            write(voters.journal("a"), 1);
+            long eventCount = 1;
+            for (int round = 0; round < 6; round++) {
+                for (var name : List.of("a", "b.2", "c.3")) {
+                    if (!voters.runningNames().contains(name)) {
+                        voters.start(name);
+                    }
+                }
+                requestVoterChange(voters, "a", "b.2", "c.3");
+                await().atMost(Duration.ofSeconds(60))
+                        .pollDelay(Duration.ofMillis(60L * round))
+                        .until(() -> true);
+                voters.stopAll();
+                voters.names().forEach(voters::start);
+                eventCount++;
+                write(voters.journal("a"), eventCount);
+            }
+            awaitVoters(voters, "a", "b.2", "c.3");
+            voters.stop("a");
+            write(voters.journal("c.3"), eventCount + 1);
+            assertThat(readEventTexts(voters.journal("b.2"), "vm|a")).hasSize((int) eventCount + 1);
+            assertThat(voters.fatalErrors).isEmpty();
+            assertThat(voters.dataLossErrors).isEmpty();
+        }
+    }
+
+    /** Ratis may wait for it without end; then the leader's process starts anew. */
+    @ParameterizedTest
+    @ValueSource(ints = {0, 30, 100, 300})
+    void laterChangeSucceedsWhenNewVoterDiesWhileBeingAdded(int delayMillis) {
+        try (var voters = createVoters("a", "b.2", "c.3", "d.4")) {
+            voters.start("a");
+            voters.start("b.2");
+            voters.start("c.3");
+            write(voters.journal("a"), 1);
+            await().atMost(TestVoters.TIMEOUT)
+                    .until(() -> {
+                        requestVoterChange(voters, "a", "b.2", "c.3");
+                        return voterIds(voters, "a").size() > 1;
+                    });
+            requestVoterChange(voters, "a", "b.2", "c.3");
+            await().atMost(Duration.ofSeconds(60))
+                    .pollDelay(Duration.ofMillis(delayMillis))
+                    .until(() -> true);
+            voters.stop("c.3");
+            write(voters.journal("a"), 2);
+
+            voters.start("d.4");
+            await().atMost(TestVoters.TIMEOUT.multipliedBy(2))
+                    .pollInterval(POLL_INTERVAL)
+                    .until(() -> {
+                        for (var errors = voters.fatalErrors; !errors.isEmpty(); ) {
+                            var name = errors.removeFirst().split(":")[0];
+                            voters.stop(name);
+                            voters.start(name);
+                        }
+                        requestVoterChange(voters, "a", "b.2", "d.4");
+                        return voterIds(voters, "a").equals(Set.of("a", "b.2", "d.4"));
+                    });
+            write(voters.journal("d.4"), 3);
+            assertThat(readEventTexts(voters.journal("b.2"), "vm|a")).containsExactly("e1", "e2", "e3");
+        }
+    }
+
+    @Test
+    void soleLeaderCanBeReplacedByAnotherVoter() {
+        try (var voters = createVoters("a", "b.2")) {
+            voters.start("a");
+            write(voters.journal("a"), 1);
+            voters.start("b.2");
+            awaitVoters(voters, "b.2");
+            voters.stop("a");
+            write(voters.journal("b.2"), 2);
+            assertThat(readEventTexts(voters.journal("b.2"), "vm|a")).containsExactly("e1", "e2");
+        }
+    }
+
+    /** Its id is the journal's for ever: another disk under it would be taken for the lost one. */
+    @Test
+    void wipedVoterCannotRejoinUnderOldId() throws IOException {
+        try (var voters = createVoters("a", "b.2", "c.3")) {
+            voters.names().forEach(voters::start);
+            awaitVoters(voters, "a", "b.2", "c.3");
+            write(voters.journal("a"), 1);
+            voters.stop("b.2");
+            DirectoryTrees.delete(voters.directory("b.2"));
+
+            voters.start("b.2");
+
+            await().atMost(TestVoters.TIMEOUT).until(() -> !voters.dataLossErrors.isEmpty());
+            assertThat(voters.dataLossErrors.getFirst()).contains("belay join --instead-of b");
+            write(voters.journal("a"), 2);
+        }
+    }
+
+    private TestVoters createVoters(String... ids) {
+        var ports = TestVoters.freePorts(ids.length);
+        for (int i = 0; i < ids.length; i++) {
+            addresses.put(ids[i], "127.0.0.1:" + ports.get(i));
+        }
+        return TestVoters.withAddresses(
+                directory,
+                addresses,
+                settings ->
+                        settings.withBootstrapMode(
+                                settings.node().equals("a") ? BootstrapMode.CREATE : BootstrapMode.JOIN));
+    }
+
+    /** What each node does again and again: only the one that leads takes a step. */
+    private void requestVoterChange(TestVoters voters, String... ids) {
+        var desiredVoters = new TreeMap<>(addresses);
+        desiredVoters.keySet().retainAll(Set.of(ids));
+        for (var name : voters.runningNames()) {
+            var _ = voters.journal(name).changeVoters(desiredVoters);
+        }
+    }
+
+    private void awaitVoters(TestVoters voters, String... ids) {
+        await().atMost(TestVoters.TIMEOUT)
+                .pollInterval(POLL_INTERVAL)
+                .until(() -> {
+                    requestVoterChange(voters, ids);
+                    return voters.runningNames().stream()
+                            .filter(Set.of(ids)::contains)
+                            .allMatch(name -> voterIds(voters, name).equals(Set.of(ids)));
+                });
+    }
+
+    private static Set<String> voterIds(TestVoters voters, String name) {
+        try {
+            return voters.journal(name).voterIds().stream().collect(Collectors.toSet());
+        } catch (IOException _) {
+            return Set.of();
+        }
+    }
+
+    private static void write(RaftJournal journal, long sequenceNr) {
+        assertThat(get(journal.append(event("vm|a", sequenceNr, "e" + sequenceNr))))
+                .isIn(new JournalReply.Done(), new JournalReply.Conflict(sequenceNr));
+    }
+}

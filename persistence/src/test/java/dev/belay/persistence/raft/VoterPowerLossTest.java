@@ -1,0 +1,204 @@
+package dev.belay.persistence.raft;
+
+import static dev.belay.persistence.raft.TestVoters.event;
+import static dev.belay.persistence.raft.TestVoters.get;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * A voter's machine loses its power, so that no FIN and no RST tells the others, and comes back
+ * with the same address. Needs root, for a network namespace that is the machine.
+ */
+@Tag("journal")
+class VoterPowerLossTest {
+    private static final String NAMESPACE = "belay-silent-c";
+    private static final String BRIDGE = "blysilent";
+    private static final String VETH = "blysilent0";
+    private static final String CARRIER_VETH = "blysilent1";
+    private static final String VOTER_MAC = "02:be:1a:94:07:02";
+    private static final String HOST_IP = "10.94.7.1";
+    private static final String VOTER_IP = "10.94.7.2";
+    private static final int POWER_CUTS = 2;
+
+    /** With a JVM's start on a busy machine. */
+    private static final Duration STARTUP_TIMEOUT = Duration.ofSeconds(150);
+
+    /** Long enough for the others to try to reach it anew, in vain. */
+    private static final Duration OUTAGE_DURATION = Duration.ofSeconds(7);
+
+    /**
+     * What the kernel waits at least until it repeats a packet that nobody confirmed. By default it
+     * waits as long as a machine was away, which takes that long to see. What comes back within
+     * {@link #CATCH_UP_TIMEOUT} does not owe it to that.
+     */
+    private static final Duration MIN_RETRANSMIT_DELAY = Duration.ofSeconds(60);
+
+    private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(30);
+
+    @TempDir Path directory;
+
+    private static FileChannel lockFile;
+
+    private volatile boolean isUp;
+    private volatile String lastStatusLine = "";
+    private Optional<Process> voterProcess = Optional.empty();
+
+    @Test
+    void voterCatchesUpPromptlyAfterRepeatedPowerCuts() throws Exception {
+        var ports = TestVoters.freePorts(3);
+        var addresses = new TreeMap<String, String>();
+        addresses.put("a", HOST_IP + ":" + ports.get(0));
+        addresses.put("b", HOST_IP + ":" + ports.get(1));
+        addresses.put("c", VOTER_IP + ":" + ports.get(2));
+        createBridge();
+        powerOn();
+        try (var voters = TestVoters.withAddresses(directory, Map.copyOf(addresses), settings -> settings)) {
+            voters.start("a");
+            voters.start("b");
+            start(voters);
+            await().atMost(STARTUP_TIMEOUT).until(() -> lastStatusLine.startsWith("copy 0 "));
+            long eventCount = 0;
+            for (int i = 0; i < POWER_CUTS; i++) {
+                eventCount = write(voters, eventCount);
+                awaitCaughtUp(eventCount, STARTUP_TIMEOUT);
+                powerOff();
+                eventCount = writeDuringOutage(voters, eventCount);
+                powerOn();
+                start(voters);
+                await().atMost(STARTUP_TIMEOUT).until(() -> isUp);
+                awaitCaughtUp(eventCount, CATCH_UP_TIMEOUT);
+            }
+            assertThat(voters.fatalErrors).isEmpty();
+        }
+    }
+
+    private static long write(TestVoters voters, long eventCount) {
+        assertThat(get(voters.journal("a").append(event("vm|a", eventCount + 1, "x"))))
+                .isEqualTo(new JournalReply.Done());
+        return eventCount + 1;
+    }
+
+    private static long writeDuringOutage(TestVoters voters, long eventCount) throws InterruptedException {
+        long deadline = System.nanoTime() + OUTAGE_DURATION.toNanos();
+        long lastSequenceNr = eventCount;
+        while (System.nanoTime() < deadline) {
+            lastSequenceNr = write(voters, lastSequenceNr);
+            Thread.sleep(200);
+        }
+        return lastSequenceNr;
+    }
+
+    private void awaitCaughtUp(long offset, Duration timeout) {
+        await().atMost(timeout)
+                .untilAsserted(() -> assertThat(lastStatusLine).matches("copy " + offset + " [abc]"));
+    }
+
+    private void start(TestVoters voters) throws Exception {
+        isUp = false;
+        lastStatusLine = "";
+        voterProcess =
+                Optional.of(
+                        VoterProcess.start(
+                                voters.settings("c"), this::onOutputLine, "ip", "netns", "exec", NAMESPACE));
+    }
+
+    private void onOutputLine(String line) {
+        if (line.equals(VoterProcess.UP)) {
+            isUp = true;
+        } else if (line.startsWith("copy ")) {
+            lastStatusLine = line;
+        }
+    }
+
+    /**
+     * What is sent to a machine without power vanishes. Nobody says that it is not there, as this
+     * kernel would if it had to look for its hardware address, or had no cable to anybody.
+     */
+    private static void createBridge() throws Exception {
+        run("ip link add " + BRIDGE + " type bridge");
+        run("ip link add " + CARRIER_VETH + " type veth peer name " + CARRIER_VETH + "b");
+        run("ip link set " + CARRIER_VETH + "b up");
+        run("ip link set " + CARRIER_VETH + " master " + BRIDGE + " up");
+        run("ip addr add " + HOST_IP + "/30 dev " + BRIDGE);
+        run("ip link set " + BRIDGE + " up");
+        run("ip neigh replace " + VOTER_IP + " lladdr " + VOTER_MAC + " dev " + BRIDGE);
+        run(
+                "ip route add %s dev %s src %s rto_min %ds"
+                        .formatted(VOTER_IP, BRIDGE, HOST_IP, MIN_RETRANSMIT_DELAY.toSeconds()));
+    }
+
+    private static void powerOn() throws Exception {
+        run("ip netns add " + NAMESPACE);
+        run("ip link add " + VETH + " type veth peer name eth0 netns " + NAMESPACE);
+        run("ip -n " + NAMESPACE + " link set eth0 address " + VOTER_MAC);
+        run("ip link set " + VETH + " master " + BRIDGE + " up");
+        run("ip -n " + NAMESPACE + " addr add " + VOTER_IP + "/30 dev eth0");
+        run("ip -n " + NAMESPACE + " link set lo up");
+        run("ip -n " + NAMESPACE + " link set eth0 up");
+    }
+
+    /**
+     * The cable first: nothing that its kernel sends for the dead process may arrive. And by name:
+     * that process' sockets can keep a namespace without a name alive for a while.
+     */
+    private void powerOff() throws Exception {
+        run("ip link del " + VETH);
+        if (voterProcess.isPresent()) {
+            voterProcess.get().destroyForcibly().waitFor();
+        }
+        run("ip netns del " + NAMESPACE);
+    }
+
+    /** Several builds on one machine would take each other's network away. */
+    @BeforeAll
+    static void acquireLock() throws IOException {
+        lockFile =
+                FileChannel.open(
+                        Path.of("/run/" + NAMESPACE + ".lock"),
+                        StandardOpenOption.CREATE,
+                        StandardOpenOption.WRITE);
+        await().atMost(STARTUP_TIMEOUT).until(() -> lockFile.tryLock() != null);
+    }
+
+    @AfterAll
+    static void releaseLock() throws IOException {
+        lockFile.close();
+    }
+
+    /** Before it, too: an earlier run may have been killed. */
+    @BeforeEach
+    @AfterEach
+    void cleanUp() throws Exception {
+        if (voterProcess.isPresent()) {
+            voterProcess.get().destroyForcibly().waitFor();
+        }
+        new ProcessBuilder("ip", "link", "del", VETH).start().waitFor();
+        new ProcessBuilder("ip", "link", "del", CARRIER_VETH).start().waitFor();
+        new ProcessBuilder("ip", "link", "del", BRIDGE).start().waitFor();
+        new ProcessBuilder("ip", "netns", "del", NAMESPACE).start().waitFor();
+    }
+
+    private static void run(String command) throws Exception {
+        var process =
+                new ProcessBuilder(command.split(" "))
+                        .redirectError(ProcessBuilder.Redirect.INHERIT)
+                        .start();
+        assertThat(process.waitFor()).as(command).isZero();
+    }
+}

@@ -1,0 +1,148 @@
+package dev.belay.persistence.raft;
+
+import dev.belay.model.Incarnation;
+import dev.belay.model.ServerName;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+
+/**
+ * A voter in a process of its own, which can be stopped and continued. It prints {@code copy
+ * <newest offset in its copy> <the leader>} as often as that changes, with {@code obstacle <text>}
+ * when there is one, and {@code fatal <text>} before it ends. Of a server whose name it reads it
+ * renews the lease of the first incarnation from then on, and prints {@code asks
+ * <System.nanoTime()>}, and {@code hears <that time> <verdict>}.
+ */
+final class VoterProcess {
+    /** Said as soon as it stands for election. */
+    static final String UP = "up";
+
+    private static final String CHANGE_PREFIX = "change ";
+
+    private VoterProcess() {}
+
+    /**
+     * Starts one in a JVM of its own.
+     *
+     * @param onLine gets each line that it prints
+     * @param commandPrefix words before the command, like those that choose a network namespace
+     */
+    static Process start(JournalSettings settings, Consumer<String> onLine, String... commandPrefix)
+            throws IOException {
+        var command = new ArrayList<>(List.of(commandPrefix));
+        command.addAll(
+                List.of(
+                        ProcessHandle.current().info().command().orElseThrow(),
+                        "-XX:+UseSerialGC",
+                        "-XX:TieredStopAtLevel=1",
+                        "-XX:+PerfDisableSharedMem",
+                        "-cp",
+                        System.getProperty(
+                                "surefire.test.class.path", System.getProperty("java.class.path")),
+                        VoterProcess.class.getName(),
+                        settings.node(),
+                        settings.directory().toString(),
+                        settings.electionTimeoutMin().toString(),
+                        settings.electionTimeoutMax().toString(),
+                        settings.bootstrapMode().name()));
+        settings.voters().forEach((name, address) -> command.add(name + "=" + address));
+        var process =
+                new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
+        Thread.ofVirtual().start(() -> readOutput(process, onLine));
+        return process;
+    }
+
+    private static void readOutput(Process process, Consumer<String> onLine) {
+        try (var lines = process.inputReader(StandardCharsets.UTF_8)) {
+            for (var line = lines.readLine(); line != null; line = lines.readLine()) {
+                onLine.accept(line);
+            }
+        } catch (IOException _) {
+            // It was killed.
+        }
+    }
+
+    /**
+     * @param arguments name, folder, election time-outs, how it begins, and {@code name=host:port}
+     *     of each voter
+     */
+    public static void main(String[] arguments) throws Exception {
+        var voters = parseAddresses(Arrays.copyOfRange(arguments, 5, arguments.length));
+        var journal =
+                RaftJournal.start(
+                        JournalSettings.of(arguments[0], voters, Path.of(arguments[1]))
+                                .withBootstrapMode(JournalSettings.BootstrapMode.valueOf(arguments[4]))
+                                .withElectionTimeouts(
+                                        Duration.parse(arguments[2]), Duration.parse(arguments[3])),
+                        reason -> {
+                            System.out.println("fatal " + reason);
+                            System.out.flush();
+                            Runtime.getRuntime().halt(3);
+                        });
+        System.out.println(UP);
+        var timer = Executors.newSingleThreadScheduledExecutor();
+        var lastStatus = new AtomicReference<>("");
+        var _ = timer.scheduleAtFixedRate(() -> printStatusIfChanged(journal, lastStatus), 0, 20, TimeUnit.MILLISECONDS);
+        // Ends with whoever started it, also when that was killed.
+        new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))
+                .lines()
+                .forEach(line -> {
+                    if (line.startsWith(CHANGE_PREFIX)) {
+                        var _ =
+                                journal.changeVoters(
+                                        parseAddresses(line.substring(CHANGE_PREFIX.length()).split(" ")));
+                        return;
+                    }
+                    var _ =
+                            timer.scheduleAtFixedRate(
+                                    () -> renew(journal, line), 0, 20, TimeUnit.MILLISECONDS);
+                });
+        Runtime.getRuntime().halt(0);
+    }
+
+    private static Map<String, String> parseAddresses(String[] voters) {
+        return Arrays.stream(voters)
+                .map(voter -> voter.split("=", 2))
+                .collect(Collectors.toMap(parts -> parts[0], parts -> parts[1]));
+    }
+
+    /** The line that has a voter, if it leads, take a step to these voters. */
+    static String changeVotersLine(Map<String, String> voters) {
+        return voters.entrySet().stream()
+                .map(voter -> voter.getKey() + "=" + voter.getValue())
+                .collect(Collectors.joining(" ", CHANGE_PREFIX, "\n"));
+    }
+
+    private static void printStatusIfChanged(RaftJournal journal, AtomicReference<String> lastStatus) {
+        var status =
+                "copy %d %s%s"
+                        .formatted(
+                                journal.newestOffset(),
+                                journal.leader().orElse("nobody"),
+                                journal.voterProblem().map("\nobstacle "::concat).orElse(""));
+        if (!lastStatus.getAndSet(status).equals(status)) {
+            System.out.println(status);
+        }
+    }
+
+    private static void renew(RaftJournal journal, String server) {
+        long requestNanos = System.nanoTime();
+        System.out.println("asks " + requestNanos);
+        var _ =
+                journal.renew(new ServerName(server), new Incarnation(1))
+                        .thenAccept(
+                                verdict -> System.out.println("hears " + requestNanos + " " + verdict));
+    }
+}

@@ -1,0 +1,75 @@
+package dev.belay.bench;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.bench.DiskWriteClient.Ledger;
+import dev.belay.bench.DiskWriteClient.LineCounts;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.HexFormat;
+import org.junit.jupiter.api.Test;
+
+/** What a guest's file must hold of the lines that it acknowledged. */
+class DiskWriteClientTest {
+    private final Ledger ledger = new Ledger();
+
+    @Test
+    void acceptsFileThatContainsEachLineExactlyOnce() {
+        acknowledge(1, 2, 3);
+        assertThat(ledger.compare(3, sha256("line 1\nline 2\nline 3\n")))
+                .isEqualTo(new LineCounts(3, 0, 0));
+    }
+
+    @Test
+    void acceptsFileWithOrWithoutUnacknowledgedLine() {
+        acknowledge(1);
+        ledger.nextLine();
+        assertThat(ledger.compare(1, sha256("line 1\n"))).isEqualTo(new LineCounts(1, 0, 0));
+        assertThat(ledger.compare(2, sha256("line 1\nline 2\n"))).isEqualTo(new LineCounts(1, 0, 0));
+        assertThat(ledger.compare(2, sha256("line 1\nline 1\n")).lost()).isEqualTo(1);
+    }
+
+    @Test
+    void countsMissingLinesAsLost() {
+        acknowledge(1, 2, 3);
+        assertThat(ledger.compare(1, sha256("line 1\n"))).isEqualTo(new LineCounts(3, 2, 0));
+    }
+
+    @Test
+    void countsExtraLineAsDuplicate() {
+        acknowledge(1, 2);
+        assertThat(ledger.compare(3, sha256("line 1\nline 2\nline 2\n")))
+                .isEqualTo(new LineCounts(2, 0, 1));
+    }
+
+    @Test
+    void countsChecksumMismatchAsLoss() {
+        acknowledge(1, 2);
+        assertThat(ledger.compare(2, sha256("line 2\nline 2\n"))).isEqualTo(new LineCounts(2, 1, 0));
+    }
+
+    @Test
+    void detectsErrorsFromAcknowledgedLineNumbers() {
+        acknowledge(1, 3, 2);
+        assertThat(ledger.lineCounts()).isEqualTo(new LineCounts(3, 2, 1));
+        assertThat(ledger.compare(2, "")).isEqualTo(new LineCounts(3, 2, 1));
+    }
+
+    private void acknowledge(long... lineNumbers) {
+        for (long number : lineNumbers) {
+            ledger.acknowledge(ledger.nextLine(), number);
+        }
+    }
+
+    private static String sha256(String text) {
+        try {
+            return HexFormat.of()
+                    .formatHex(
+                            MessageDigest.getInstance("SHA-256")
+                                    .digest(text.getBytes(StandardCharsets.US_ASCII)));
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+}

@@ -1,0 +1,104 @@
+package dev.belay.chaos;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import dev.belay.chaos.FaultSchedule.Round;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class RoundRunnerTest {
+    private static final List<String> VMS = List.of("web");
+
+    @Test
+    void powersOnServerThatIsFencedAfterItsFault(@TempDir Path dir) throws IOException {
+        var cluster = new LateFencingCluster();
+        try (var recorder = new HistoryRecorder(dir.resolve("history"));
+                var statusPoller = new VmStatusPoller(recorder, cluster, VMS)) {
+            var runner = new RoundRunner(cluster, VMS, statusPoller, recorder, new StoppableWaiter(), _ -> {});
+
+            assertThat(runner.run(new Round(List.of()))).as("all is protected again").isTrue();
+        }
+    }
+
+    /** Its server is switched off just after the first time that all got their power. */
+    private static final class LateFencingCluster implements TargetCluster {
+        private final AtomicInteger startAllCalls = new AtomicInteger();
+
+        @Override
+        public void startAll() {
+            startAllCalls.incrementAndGet();
+        }
+
+        @Override
+        public Duration lateFencingWindow() {
+            return Duration.ofSeconds(5);
+        }
+
+        @Override
+        public Optional<JsonNode> get(String path) {
+            var vms = JsonNodeFactory.instance.arrayNode();
+            vms.addObject()
+                    .put("name", "web")
+                    .put("level", "RESTART")
+                    .put("state", "Running")
+                    .put("primary", "alpha")
+                    .put("protection", startAllCalls.get() > 1 ? "PROTECTED" : "DEGRADED");
+            return Optional.of(vms);
+        }
+
+        @Override
+        public List<String> nodes() {
+            return List.of();
+        }
+
+        @Override
+        public List<String> servers() {
+            return List.of();
+        }
+
+        @Override
+        public List<Guest> guests() {
+            return List.of();
+        }
+
+        @Override
+        public JsonNode post(String path) {
+            throw new AssertionError(path);
+        }
+
+        @Override
+        public Set<FaultKind> supportedFaults() {
+            return Set.of();
+        }
+
+        @Override
+        public Action inject(FaultKind kind, String vm, String node) {
+            throw new AssertionError(kind);
+        }
+
+        @Override
+        public Action takeOutOfService(String server) {
+            throw new AssertionError(server);
+        }
+
+        @Override
+        public boolean enterNetworkOf(String server) {
+            return false;
+        }
+
+        @Override
+        public void saveLogs(Path directory) {}
+
+        @Override
+        public void close() {}
+    }
+}

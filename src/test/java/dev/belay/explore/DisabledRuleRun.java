@@ -1,0 +1,72 @@
+package dev.belay.explore;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.model.ProtectionLevel;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.EnumSet;
+import java.util.HashSet;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.params.provider.Arguments;
+
+/** A random run in which a rule is switched off, and what it has to show. */
+record DisabledRuleRun(WorldConfig config, RandomWalk.Violation violation) {
+
+    static Stream<Arguments> arguments(Map<Rule, Long> seeds) {
+        return seeds.entrySet().stream()
+                .sorted(Map.Entry.comparingByKey())
+                .map(entry -> Arguments.of(entry.getKey(), entry.getValue()));
+    }
+
+    /** A law breaks, and none in the same run with the rule. */
+    static DisabledRuleRun assertViolation(Rule rule, long seed, int walkSteps) {
+        return assertViolation(CounterexampleSearch.configFor(EnumSet.of(rule)), seed, walkSteps);
+    }
+
+    static DisabledRuleRun assertViolation(WorldConfig config, long seed, int walkSteps) {
+        var violation = new RandomWalk(config, seed).run(walkSteps);
+        assertThat(violation).isPresent();
+        var withAllRules =
+                WorldConfig.of(config.servers().size(), config.vms().size(), config.level(), Set.of())
+                        .withHardware(config.hasFenceAgents(), config.hasSharedDisks())
+                        .withMirrors(config.mirrored())
+                        .withOperator(config.hasOperator());
+        assertThat(new RandomWalk(withAllRules, seed).run(walkSteps)).isEmpty();
+        return new DisabledRuleRun(config, violation.get());
+    }
+
+    /**
+     * Those of the level that neither a seed nor a situation shows to be needed. One in which
+     * several are off says of none of them that the others are not enough.
+     */
+    static Set<Rule> rulesWithoutCounterexample(ProtectionLevel level, Set<Rule> coveredBySeed) throws IOException {
+        var remaining = new HashSet<>(CounterexampleSearch.rules(level));
+        remaining.removeAll(coveredBySeed);
+        for (var scenario : ScenariosTest.scenarios()) {
+            if (Files.readString(scenario.resolve("expected.log")).contains("BROKEN")) {
+                var disabledRules =
+                        Files.readString(scenario.resolve("steps"))
+                                .lines()
+                                .filter(line -> line.startsWith("off "))
+                                .map(line -> line.substring("off ".length()).replace('-', '_'))
+                                .map(rule -> Rule.valueOf(rule.toUpperCase(Locale.ROOT)))
+                                .toList();
+                if (disabledRules.size() == 1) {
+                    remaining.remove(disabledRules.getFirst());
+                }
+            }
+        }
+        return remaining;
+    }
+
+    /** What is printed of it breaks the same law. */
+    void assertReplayable() {
+        var trace = Trace.of(config, true, violation);
+        var replayed = Trace.parse(trace.toString()).replay(0, _ -> {});
+        assertThat(replayed).contains(violation.message());
+    }
+}

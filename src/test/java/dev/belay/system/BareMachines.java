@@ -1,0 +1,70 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Three empty machines on which tests type what the installation guide says. Unlike the nodes of a
+ * lab, they have Belay's default configuration. See {@code resources/machines.sh}.
+ */
+final class BareMachines implements AutoCloseable {
+    static final List<String> NAMES = List.of("alpha", "bravo", "witness");
+
+    private static final String SCRIPT = "resources/machines.sh";
+
+    private final Path directory;
+    private final Map<String, String> environment;
+    private final Process hostProcess;
+
+    /**
+     * @param directory gets each machine's configuration, data and log
+     * @param environment more variables for everything that runs on them
+     */
+    BareMachines(Path directory, Map<String, String> environment) throws IOException {
+        this.directory = directory;
+        this.environment = environment;
+        var command = new ArrayList<>(List.of(SCRIPT, "up", directory.toString(), "../../belay"));
+        command.addAll(NAMES);
+        hostProcess = new ProcessBuilder(command).redirectErrorStream(true).start();
+        var firstLine = hostProcess.inputReader().readLine();
+        if (!"up".equals(firstLine)) {
+            close();
+        }
+        assertThat(firstLine).isEqualTo("up");
+    }
+
+    /** Runs a line of a root shell there, and returns its output. It must succeed. */
+    String run(String machine, String shellCommand) throws IOException {
+        System.out.println(machine + "# " + shellCommand);
+        var timeoutSeconds = Long.toString(ClusterDriver.TIMEOUT.toSeconds());
+        var command = new ArrayList<>(List.of(SCRIPT, "on", directory.toString(), machine, "env"));
+        environment.forEach((name, value) -> command.add(name + "=" + value));
+        command.addAll(List.of("timeout", timeoutSeconds, "bash", "-c", shellCommand));
+        return Script.run(command.toArray(String[]::new));
+    }
+
+    @Override
+    public void close() throws IOException {
+        hostProcess.getOutputStream().close();
+        hostProcess.onExit().join();
+        saveLogs();
+    }
+
+    /** Copies the nodes' logs to where {@code ./belay test} keeps those of labs. */
+    private void saveLogs() throws IOException {
+        var logDirectory = System.getenv("BELAY_LAB_LOGS");
+        for (var name : NAMES) {
+            var log = directory.resolve(name).resolve("node.log");
+            if (logDirectory != null && Files.exists(log)) {
+                var target = Files.createDirectories(Path.of(logDirectory, "machines-" + hostProcess.pid(), name));
+                Files.copy(log, target.resolve("node.log"));
+            }
+        }
+    }
+}

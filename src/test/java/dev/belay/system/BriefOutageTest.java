@@ -1,0 +1,177 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.lab.TestVm;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/**
+ * What is over soon costs nothing: VMs live through all of it without a boot. A server that is lost
+ * again and again is in {@link DampingSystemTest}.
+ */
+@Tag("failover")
+class BriefOutageTest {
+    /** A node's process has time to start on a busy machine, before its server counts as lost. */
+    @RegisterExtension
+    static final LabExtension LAB =
+            new LabExtension(
+                    "shortloss",
+                    options -> options.withSettings("belay.membership.confirm-refused = 60s"));
+
+    private static ClusterDriver cluster;
+
+    /** With a copy of its disk on the other server. */
+    private static GuestClient mirroredGuest;
+
+    private static GuestClient ephemeralGuest;
+    private static List<String> initialBootIds;
+
+    @BeforeAll
+    static void createVms() {
+        cluster = new ClusterDriver(LAB.lab());
+        mirroredGuest = cluster.createVm("copied", TestVm.Disk.MIRRORED);
+        ephemeralGuest = cluster.createVm("alone", TestVm.Disk.EPHEMERAL);
+        initialBootIds = bootIds();
+    }
+
+    private static List<String> bootIds() {
+        return List.of(mirroredGuest.bootId().orElseThrow(), ephemeralGuest.bootId().orElseThrow());
+    }
+
+    @AfterEach
+    void assertNoGuestRebooted() {
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
+        cluster.awaitReachable(mirroredGuest);
+        cluster.awaitReachable(ephemeralGuest);
+        assertThat(bootIds()).isEqualTo(initialBootIds);
+        cluster.awaitSingleQemu("copied");
+        cluster.awaitSingleQemu("alone");
+    }
+
+    @Test
+    void twoSecondLinkOutageCausesNoFailover() {
+        var server = cluster.serverOf("copied");
+        var incarnation = cluster.node(server).path("incarnation").asLong();
+        var initialPlacement = placement("copied");
+
+        disconnectOnce(server, Duration.ofSeconds(2));
+
+        await().atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .until(() -> cluster.node(server).path("state").asText().equals("up"));
+        assertThat(cluster.node(server).path("incarnation").asLong()).isEqualTo(incarnation);
+        assertPlacementUnchanged("copied", initialPlacement);
+    }
+
+    @Test
+    @Tag("smoke")
+    void vmsPauseWhileNetworkSwitchRestarts() {
+        assertVmsSurviveSwitchRestart();
+    }
+
+    /** The other nodes start anew meanwhile, and may found another cluster than theirs. */
+    @Test
+    void vmsOnSameServerPauseWhileNetworkSwitchRestarts() {
+        var evacuatedServer = cluster.serverOf("copied");
+        cluster.postServerAction(evacuatedServer, "/maintenance");
+        cluster.awaitEvacuated(evacuatedServer);
+        cluster.postServerAction(evacuatedServer, "/activate");
+
+        assertVmsSurviveSwitchRestart();
+    }
+
+    private static void assertVmsSurviveSwitchRestart() {
+        var initialPlacement = List.of(placement("copied"), placement("alone"));
+        var switchOutage =
+                CompletableFuture.allOf(
+                        cluster.lab().nodes().stream()
+                                .map(node ->
+                                        CompletableFuture.runAsync(
+                                                () -> disconnectOnce(node, Duration.ofSeconds(20)),
+                                                Thread::startVirtualThread))
+                                .toArray(CompletableFuture[]::new));
+        awaitPaused("copied");
+        awaitPaused("alone");
+        switchOutage.join();
+
+        awaitResumed("copied");
+        awaitResumed("alone");
+        assertPlacementUnchanged("copied", initialPlacement.getFirst());
+        assertPlacementUnchanged("alone", initialPlacement.getLast());
+    }
+
+    @Test
+    void vmPausesWhileNodeProcessIsDownLongerThanLease() {
+        var server = cluster.serverOf("alone");
+        var initialPlacement = placement("alone");
+
+        cluster.lab().crashWithoutRestart(server);
+        awaitPaused("alone");
+        cluster.lab().start(server);
+
+        awaitResumed("alone");
+        assertPlacementUnchanged("alone", initialPlacement);
+    }
+
+    @Test
+    @Tag("smoke")
+    void gracefulRebootEvacuatesVms() {
+        var server = cluster.serverOf("copied");
+        var epoch = cluster.epoch("copied");
+
+        cluster.lab().shutDown(server);
+
+        assertThat(cluster.epoch("copied")).isGreaterThan(epoch);
+        assertThat(cluster.serverOf("copied")).isEqualTo(cluster.otherServer(server));
+        assertThat(cluster.serverOf("alone")).isEqualTo(cluster.otherServer(server));
+        await().atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .untilAsserted(() ->
+                        assertThat(cluster.node(server).path("explanation").asText())
+                                .contains("terminated all its VMs")
+                                .doesNotContain("maintenance"));
+        cluster.lab().start(server);
+        await("it takes VMs again")
+                .atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .until(() -> cluster.node(server).path("state").asText().equals("up"));
+    }
+
+    /** Where it runs, and how often it had to begin elsewhere, or again. */
+    private static List<String> placement(String vm) {
+        var vmJson = cluster.vm(vm);
+        return List.of(vmJson.path("primary").asText(), vmJson.path("failovers").asText());
+    }
+
+    private static void assertPlacementUnchanged(String vm, List<String> initialPlacement) {
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
+        cluster.awaitRunning(vm);
+        assertThat(placement(vm)).isEqualTo(initialPlacement);
+    }
+
+    private static void disconnectOnce(String node, Duration duration) {
+        cluster.lab().flap(node, duration, duration);
+    }
+
+    private static void awaitPaused(String vm) {
+        await(vm + " pauses")
+                .atMost(ClusterDriver.TIMEOUT)
+                .until(() ->
+                        cluster.lab().runningQemus(vm).isEmpty()
+                                && !cluster.lab().qemus(vm).isEmpty());
+    }
+
+    private static void awaitResumed(String vm) {
+        await(vm + " goes on")
+                .atMost(ClusterDriver.TIMEOUT)
+                .until(() -> !cluster.lab().runningQemus(vm).isEmpty());
+    }
+}

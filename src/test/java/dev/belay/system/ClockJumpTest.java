@@ -1,0 +1,142 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.lab.Lab;
+import dev.belay.lab.TestVm;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** Wall clocks jump; leases, leashes and failure detectors do not care. */
+@Tag("failover")
+class ClockJumpTest {
+    @RegisterExtension
+    static final LabExtension LAB =
+            new LabExtension("clocks", options -> options.withFakeClock(true));
+
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
+
+    /** One process after the other is replaced, so that none is left that was there. */
+    @Test
+    void disarmingLastsRequestedDurationDespiteClockSkew() {
+        var lab = cluster.lab();
+        var offset = Duration.ofHours(2);
+        for (var node : lab.nodes()) {
+            lab.shiftClock(node, offset);
+            offset = offset.minusHours(2);
+        }
+        var duration = Duration.ofSeconds(60);
+        var startNanos = new AtomicLong();
+        await("it is confirmed: an answer that is lost says that repeating is safe")
+                .atMost(ClusterDriver.TIMEOUT)
+                .until(() -> {
+                    startNanos.set(System.nanoTime());
+                    var response = disarm(lab, duration);
+                    System.out.println("disarming: " + response);
+                    assertThat(
+                                    response.status() == 200
+                                            || response.body().path("safeToRepeat").asBoolean())
+                            .as("%s", response)
+                            .isTrue();
+                    return response.status() == 200;
+                });
+
+        for (var node : lab.nodes()) {
+            lab.crash(node);
+            lab.awaitReady(node, ClusterDriver.TIMEOUT);
+        }
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(lab.get("/api/v1/servers").orElseThrow())
+                                .as("a clock that is far off is told of")
+                                .anyMatch(node -> node.path("clockAheadSeconds").isNumber()));
+        await().atMost(duration.plus(ClusterDriver.TIMEOUT))
+                .ignoreExceptions()
+                .until(() -> !lab.get("/api/v1/disarm").orElseThrow().path("disarmed").asBoolean());
+
+        assertThat(Duration.ofNanos(System.nanoTime() - startNanos.get()))
+                .as("the clocks are hours apart")
+                .isBetween(duration, duration.plusHours(1));
+        lab.nodes().forEach(node -> lab.shiftClock(node, Duration.ZERO));
+    }
+
+    private static RawApi.Response disarm(Lab lab, Duration duration) {
+        return RawApi.call(
+                lab,
+                "POST",
+                "/api/v1/disarm",
+                "{\"forSeconds\": %d, \"reason\": \"clocks\"}".formatted(duration.toSeconds()));
+    }
+
+    @Test
+    void clockJumpNeitherDisturbsVmNorPreventsFailover() {
+        var guest = cluster.createVm("timeless", TestVm.Disk.SHARED);
+        var epoch = cluster.epoch("timeless");
+        var server = cluster.serverOf("timeless");
+        try (var history = VmHistoryChecker.start(cluster.lab(), "timeless", guest, TestVm.Disk.SHARED)) {
+            for (var jump : List.of(Duration.ofHours(1), Duration.ofHours(-1))) {
+                cluster.lab().shiftClock(server, jump);
+                await("its clock to jump by " + jump)
+                        .atMost(ClusterDriver.TIMEOUT)
+                        .untilAsserted(() ->
+                                assertThat(RawApi.nodeTime(cluster.lab().api(server)))
+                                        .isCloseTo(
+                                                Instant.now().plus(jump),
+                                                within(1, ChronoUnit.MINUTES)));
+                // Longer than a lease.
+                await("calm after a jump by " + jump)
+                        .during(Duration.ofSeconds(6))
+                        .atMost(ClusterDriver.TIMEOUT)
+                        .until(
+                                () -> List.of(cluster.epoch("timeless"), guest.bootId()),
+                                new Unchanged<>());
+                cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
+            }
+            assertThat(history.bootCount()).isEqualTo(1);
+            assertThat(cluster.epoch("timeless")).isEqualTo(epoch);
+
+            // An hour behind, the server dies; the others' clocks are right.
+            cluster.lab().kill(server);
+            cluster.awaitNewerEpoch("timeless", epoch, guest);
+            history.check();
+        }
+        // And it comes back with its wrong clock.
+        cluster.lab().start(server);
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
+        cluster.assertSingleQemu("timeless");
+        cluster.deleteVm("timeless");
+    }
+
+    /** QEMU counts by that clock when the next checkpoint is due. */
+    @Test
+    void lockstepVmStaysReachableWhenClockJumpsBack() {
+        var lab = cluster.lab();
+        try (var lockstepVm = LockstepVmDriver.create(lab)) {
+            var primary = lockstepVm.primary();
+            var secondary = lockstepVm.secondary();
+            lab.shiftClock(primary, Duration.ofHours(-1));
+            long checkpointsBefore = checkpointCount(lockstepVm);
+
+            await("checkpoints go on")
+                    .atMost(ClusterDriver.TIMEOUT)
+                    .until(() -> checkpointCount(lockstepVm) > checkpointsBefore + 20);
+
+            lockstepVm.awaitReplies();
+            assertThat(List.of(lockstepVm.primary(), lockstepVm.secondary())).containsExactly(primary, secondary);
+            lab.shiftClock(primary, Duration.ZERO);
+        }
+        cluster.deleteVm(LockstepVmDriver.VM);
+    }
+
+    private static long checkpointCount(LockstepVmDriver lockstepVm) {
+        return lockstepVm.vmJson().path("lockstep").path("checkpoints").asLong();
+    }
+}

@@ -1,0 +1,138 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.lab.ComponentFault;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** A VM at level COMPONENT, whose clients do not notice that a part of a server has failed. */
+@Tag("disks")
+class ComponentFailureTest {
+    private static final String VM = "parts";
+
+    @RegisterExtension static final LabExtension LAB = LabExtension.shared();
+
+    private static ClusterDriver cluster;
+    private static MirroredVmDriver vm;
+
+    @BeforeAll
+    static void createVm() {
+        cluster = new ClusterDriver(LAB.lab());
+        vm = MirroredVmDriver.create(cluster, VM);
+        vm.setProtectionLevel("component");
+        vm.awaitMirrored();
+    }
+
+    @AfterEach
+    void restoreProtection() {
+        for (var server : cluster.lab().servers()) {
+            cluster.lab().start(server);
+            cluster.repair(server);
+        }
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
+        vm.awaitMirrored();
+    }
+
+    private static void awaitMigratedFrom(String server) {
+        await("it follows its disk")
+                .atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .until(() -> cluster.serverOf(VM).equals(cluster.otherServer(server)));
+    }
+
+    @Test
+    @Tag("smoke")
+    void survivesLocalDiskErrors() {
+        survivesLocalDiskFault(ComponentFault.DISK_ERROR);
+    }
+
+    /** It runs on over the copy, and then where that is. */
+    @ParameterizedTest
+    @EnumSource(names = "DISK_(?!ERROR).*", mode = EnumSource.Mode.MATCH_ANY)
+    void survivesLocalDiskFault(ComponentFault fault) {
+        var server = cluster.serverOf(VM);
+        vm.assertUninterrupted(() -> {
+            cluster.lab().fail(server, fault);
+            awaitMigratedFrom(server);
+        });
+        cluster.awaitRunning(VM);
+        assertThat(cluster.vm(VM).path("protection").asText()).isNotEqualTo("PROTECTED");
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"DISK_ERROR", "DISK_HANG", "DISK_READ_ONLY"})
+    void survivesMirrorDiskFault(ComponentFault fault) {
+        var server = cluster.serverOf(VM);
+        vm.assertUninterrupted(() -> {
+            cluster.lab().fail(cluster.otherServer(server), fault);
+            await("the copy is given up")
+                    .atMost(ClusterDriver.TIMEOUT)
+                    .ignoreExceptions()
+                    .until(() -> cluster.vm(VM).path("secondary").isNull());
+        });
+        assertThat(cluster.serverOf(VM)).isEqualTo(server);
+    }
+
+    /** Only what needs new room there costs it its copy. */
+    @Test
+    void survivesFullMirrorDisk() {
+        var server = cluster.serverOf(VM);
+        vm.assertUninterrupted(() -> cluster.lab().fail(cluster.otherServer(server), ComponentFault.DISK_FULL));
+        assertThat(cluster.serverOf(VM)).isEqualTo(server);
+    }
+
+    @Test
+    void failsOverWhenDiskAndThenServerFail() {
+        var server = cluster.serverOf(VM);
+        vm.assertFailsOver(() -> {
+            cluster.lab().fail(server, ComponentFault.DISK_ERROR);
+            cluster.lab().kill(server);
+        });
+    }
+
+    /** Then nobody has its disk, and it starts from the newest as soon as that is back. */
+    @Test
+    void keepsWritesWhenBothDisksFailInEitherOrder() {
+        for (boolean localFailsFirst : new boolean[] {true, false}) {
+            var server = cluster.serverOf(VM);
+            var firstFailedServer = localFailsFirst ? server : cluster.otherServer(server);
+            vm.assertKeepsWrites(() -> {
+                cluster.lab().fail(firstFailedServer, ComponentFault.DISK_ERROR);
+                await("it does without that disk")
+                        .atMost(ClusterDriver.TIMEOUT)
+                        .ignoreExceptions()
+                        .until(() ->
+                                cluster.serverOf(VM).equals(cluster.otherServer(firstFailedServer))
+                                        && cluster.vm(VM).path("secondary").isNull());
+                cluster.lab().fail(cluster.otherServer(firstFailedServer), ComponentFault.DISK_ERROR);
+                await("it has ended")
+                        .atMost(ClusterDriver.TIMEOUT)
+                        .until(() -> cluster.lab().qemus(VM).isEmpty());
+
+                restoreProtection();
+            });
+        }
+    }
+
+    @Test
+    void connectionSurvivesEveryLevelChange() {
+        vm.assertUninterrupted(() -> {
+            for (var level : new String[] {"system", "component", "restart", "system", "restart"}) {
+                vm.setProtectionLevel(level);
+                await(level)
+                        .atMost(ClusterDriver.TIMEOUT)
+                        .ignoreExceptions()
+                        .until(() ->
+                                cluster.vm(VM).path("protection").asText().equals("PROTECTED"));
+            }
+            vm.setProtectionLevel("component");
+        });
+    }
+}

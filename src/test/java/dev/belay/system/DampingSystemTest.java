@@ -1,0 +1,158 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.lab.TestVm;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** An operator stops automatic moves for a while, and a server is lost again and again. */
+@Tag("failover")
+class DampingSystemTest {
+    @RegisterExtension static final LabExtension LAB = new LabExtension("calm");
+
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
+
+    @Test
+    void disarmingDelaysFailoverUntilExpiryEvenIfWitnessCrashes() {
+        var guest = cluster.createVm("held", TestVm.Disk.EPHEMERAL);
+        var originalServer = cluster.serverOf("held");
+        var epoch = cluster.epoch("held");
+        var response =
+                RawApi.call(
+                        cluster.lab(),
+                        "POST",
+                        "/api/v1/disarm",
+                        "{\"forSeconds\": 25, \"reason\": \"new switch\", \"by\": \"ada\"}");
+        assertThat(response.status()).as("%s", response).isEqualTo(200);
+        var disarmedUntil = Instant.parse(response.body().path("until").asText());
+        awaitExplanation("held", "by ada: new switch");
+
+        cluster.lab().crash("witness");
+        cluster.lab().awaitReady("witness", ClusterDriver.TIMEOUT);
+        cluster.lab().kill(originalServer);
+        var killedAt = Instant.now();
+        cluster.awaitNewerEpoch("held", epoch, guest);
+
+        assertThat(cluster.serverOf("held")).isEqualTo(cluster.otherServer(originalServer));
+        assertThat(fencedAt(cluster.lastFailoverReport("held")))
+                .as("when the move began")
+                .isAfterOrEqualTo(disarmedUntil);
+        await().atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .until(() ->
+                        !cluster.lab()
+                                .get("/api/v1/disarm")
+                                .orElseThrow()
+                                .path("disarmed")
+                                .asBoolean());
+        cluster.assertSingleQemu("held");
+        cluster.deleteVm("held");
+        cluster.lab().start(originalServer);
+        cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
+        assumeThat(killedAt).as("when its server was lost, on a busy machine").isBefore(disarmedUntil);
+    }
+
+    @Test
+    void serverThatFailsThreeTimesIsUsedOnlyAsLastResort() {
+        var flappingServer = cluster.lab().servers().getFirst();
+        while (!cluster.node(flappingServer).path("state").asText().equals("quarantined")) {
+            assertThat(cluster.node(flappingServer).path("incarnation").asLong()).isLessThan(10);
+            cluster.lab().kill(flappingServer);
+            await().atMost(ClusterDriver.TIMEOUT)
+                    .ignoreExceptions()
+                    .until(() -> cluster.node(flappingServer).path("state").asText().startsWith("fenc"));
+            cluster.lab().start(flappingServer);
+            cluster.lab().awaitReady(flappingServer, ClusterDriver.TIMEOUT);
+        }
+        // The node that has just started may be a moment behind the one that said so.
+        await().atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .untilAsserted(() ->
+                        assertThat(explanations(flappingServer))
+                                .allSatisfy(explanation ->
+                                        assertThat(explanation)
+                                                .contains(
+                                                        "3 times within an hour",
+                                                        "belay server release " + flappingServer)));
+
+        cluster.createVm("any", TestVm.Disk.EPHEMERAL);
+        assertThat(cluster.serverOf("any")).isEqualTo(cluster.otherServer(flappingServer));
+        cluster.deleteVm("any");
+
+        var spec = ControlPlaneLossTest.spec("picky", flappingServer);
+        assertThat(RawApi.call(cluster.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
+        cluster.awaitRunning("picky");
+        assertThat(cluster.serverOf("picky")).isEqualTo(flappingServer);
+        awaitExplanation("picky", "server is quarantined");
+        cluster.postServerAction(flappingServer, "/release");
+        cluster.deleteVm("picky");
+    }
+
+    /** Those with mirrored disks: {@link MirrorTest}; on two servers: {@link LockstepTest}. */
+    @ParameterizedTest
+    @EnumSource(
+            value = TestVm.Disk.class,
+            names = {"SHARED", "EPHEMERAL"})
+    void maintenanceEvacuatesServerWithoutInterruptingClients(TestVm.Disk disk) {
+        var name = disk.name().toLowerCase(Locale.ROOT);
+        var guest = cluster.createVm(name, disk);
+        var bootId = guest.bootId();
+        var evacuatedServer = cluster.serverOf(name);
+        try (var counterClient = new ContinuousClient(guest.address(), 7);
+                var diskWriter = new ContinuousClient(guest.address(), 8)) {
+            await().atMost(ClusterDriver.TIMEOUT).until(() -> diskWriter.replyCount() > 20);
+            cluster.postServerAction(evacuatedServer, "/maintenance");
+            cluster.awaitEvacuated(evacuatedServer);
+            var repliesBefore = diskWriter.replyCount();
+            await().atMost(ClusterDriver.TIMEOUT).until(() -> diskWriter.replyCount() > repliesBefore + 50);
+            var replies = counterClient.finish();
+            assertThat(replies.getLast())
+                    .as("none lost, none twice")
+                    .startsWith(replies.size() + " ");
+            int acknowledged = diskWriter.finish().size();
+            assertThat(guest.lineCount()).isBetween((long) acknowledged, acknowledged + 1L);
+        }
+        assertThat(guest.bootId()).isEqualTo(bootId);
+        assertThat(cluster.serverOf(name)).isEqualTo(cluster.otherServer(evacuatedServer));
+        cluster.awaitSingleQemu(name);
+        cluster.postServerAction(evacuatedServer, "/activate");
+        cluster.deleteVm(name);
+    }
+
+    /** What each node says of a server. */
+    private List<String> explanations(String server) {
+        return cluster.lab().apis().stream()
+                .map(api ->
+                        RawApi.call(api, "GET", "/api/v1/servers/" + server, "")
+                                .body()
+                                .path("explanation")
+                                .asText())
+                .toList();
+    }
+
+    private static Instant fencedAt(JsonNode report) {
+        return report.path("steps")
+                .valueStream()
+                .filter(step -> step.path("what").asText().contains("can no longer start VMs"))
+                .map(step -> Instant.parse(step.path("at").asText()))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    private void awaitExplanation(String vm, String expectedText) {
+        await().atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .untilAsserted(() ->
+                        assertThat(cluster.vm(vm).path("explanation").asText()).contains(expectedText));
+    }
+}

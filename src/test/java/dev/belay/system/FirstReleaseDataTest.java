@@ -1,0 +1,22 @@
+package dev.belay.system;
+
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What the first release stored: format 1. */
+@Tag("update")
+class FirstReleaseDataTest extends ReleaseUpgradeTestBase {
+    private static final Recording RECORDING = new Recording("126c844");
+
+    @TempDir static Path directory;
+
+    @RegisterExtension
+    static final LabExtension LAB =
+            new LabExtension("released", options -> RECORDING.unpack(options, directory));
+
+    FirstReleaseDataTest() {
+        super(LAB, RECORDING);
+    }
+}

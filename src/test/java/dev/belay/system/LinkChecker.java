@@ -1,0 +1,60 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/** Links from one page of the manual to another one, to a heading or to a file. */
+final class LinkChecker {
+    private static final Pattern LINK = Pattern.compile("]\\(([^)#:]*)(?:#([^)]*))?\\)");
+    private static final Pattern HEADING = Pattern.compile("(?m)^#+ (.*)$");
+
+    private LinkChecker() {}
+
+    /**
+     * Fails where a link of the page leads nowhere, or out of the folder that its readers have.
+     *
+     * @param root all that they have
+     */
+    static void checkPage(Path page, Path root) throws IOException {
+        for (var link : findMatches(LINK, page)) {
+            var target =
+                    link.group(1).isEmpty() ? page : page.resolveSibling(link.group(1)).normalize();
+            assertThat(target).as("a link of %s", page).exists().startsWith(root);
+            if (link.group(2) != null) {
+                assertThat(anchors(target)).as("headings of %s", target).contains(link.group(2));
+            }
+        }
+    }
+
+    /** Follows the links of all pages in a folder with the manual, and nothing else, in it. */
+    static void checkAllPages(Path manualDirectory) throws IOException {
+        try (var files = Files.list(manualDirectory)) {
+            var pages = files.filter(file -> file.toString().endsWith(".md")).toList();
+            assertThat(pages).as("pages in %s", manualDirectory).isNotEmpty();
+            for (var page : pages) {
+                checkPage(page, manualDirectory);
+            }
+        }
+    }
+
+    static List<MatchResult> findMatches(Pattern pattern, Path page) throws IOException {
+        return pattern.matcher(Files.readString(page)).results().toList();
+    }
+
+    /** Headings become anchors in the same way where people read these pages. */
+    private static Set<String> anchors(Path page) throws IOException {
+        return findMatches(HEADING, page).stream()
+                .map(heading -> heading.group(1).toLowerCase(Locale.ROOT))
+                .map(heading -> heading.replaceAll("[^\\w -]", "").replace(' ', '-'))
+                .collect(Collectors.toSet());
+    }
+}

@@ -1,0 +1,208 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.lab.Lab;
+import dev.belay.lab.SteadyClient;
+import dev.belay.lab.TestVm;
+import java.io.IOException;
+import java.util.List;
+
+/**
+ * A VM in lockstep, with a disk, and somebody who holds one TCP connection to it through whatever
+ * happens.
+ */
+final class LockstepVmDriver implements AutoCloseable {
+    static final String VM = "twin";
+
+    private final ClusterDriver cluster;
+    private final String address;
+    private final GuestClient guest;
+    private SteadyClient client;
+
+    private LockstepVmDriver(ClusterDriver cluster, String address) {
+        this.cluster = cluster;
+        this.address = address;
+        this.guest = new GuestClient(address, (int) ClusterDriver.TIMEOUT.toMillis());
+        awaitLockstep();
+        this.client = connectClient(address);
+    }
+
+    static LockstepVmDriver create(Lab lab) {
+        var vm =
+                lab.createVm(
+                        TestVm.of(VM)
+                                .withLevel("SYSTEM")
+                                .withDisk(TestVm.Disk.MIRRORED)
+                                .withBootTimeout(ClusterDriver.TIMEOUT));
+        return new LockstepVmDriver(new ClusterDriver(lab), vm.address());
+    }
+
+    /** Until its first reply, a connection may hang at a failover: see docs/levels.md. */
+    static SteadyClient connectClient(String address) {
+        var client = new SteadyClient(address);
+        assertNoClientErrors(client.awaitSettledStats());
+        return client;
+    }
+
+    String address() {
+        return address;
+    }
+
+    GuestClient guest() {
+        return guest;
+    }
+
+    /** As the API shows it. */
+    JsonNode vmJson() {
+        return cluster.vm(VM);
+    }
+
+    String primary() {
+        return vmJson().path("primary").asText();
+    }
+
+    String secondary() {
+        return vmJson().path("secondary").asText();
+    }
+
+    void awaitLockstep() {
+        await().atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .untilAsserted(() -> {
+                    assertThat(vmJson().path("state").asText()).isEqualTo("Lockstep");
+                    assertThat(vmJson().path("protection").asText()).isEqualTo("PROTECTED");
+                });
+    }
+
+    /**
+     * Mends whatever a test did to the lab, and left when it failed. A lowered level or a broken
+     * connection is mended first and reported then, so that later tests do not fail with it.
+     */
+    void restoreHealth() {
+        var lab = cluster.lab();
+        for (var node : lab.nodes()) {
+            lab.start(node);
+            lab.resume(node);
+            lab.heal(node);
+        }
+        lab.awaitReady(ClusterDriver.TIMEOUT);
+        var level = vmJson().path("level").asText();
+        if (!level.equals("SYSTEM")) {
+            lab.post("/api/v1/vms/" + VM + "/protect?level=system");
+        }
+        awaitLockstep();
+        assertThat(guest.append("after")).isPresent();
+        var stats = client.stats();
+        if (!stats.isErrorFree()) {
+            reconnect();
+        }
+        assertNoClientErrors(stats);
+        assertThat(level).as("level at which %s was left", VM).isEqualTo("SYSTEM");
+    }
+
+    /**
+     * The client gets every reply, and no acknowledged line is lost.
+     *
+     * @param expectedServer where it must run afterwards; empty: anywhere
+     */
+    void assertUninterruptedWithWrites(Runnable disruption, String expectedServer) {
+        long lastLine = append();
+        assertUninterrupted(disruption, expectedServer);
+        assertThat(append()).as("number of the next line").isEqualTo(lastLine + 1);
+    }
+
+    /** The client gets every reply. */
+    void assertUninterrupted(Runnable disruption, String expectedServer) {
+        var initialStats = client.stats();
+        disruption.run();
+        await().atMost(ClusterDriver.TIMEOUT)
+                .failFast(() -> assertNoClientErrors())
+                .ignoreExceptions()
+                .untilAsserted(() -> {
+                    var vm = vmJson();
+                    assertThat(vm.path("state").asText()).isIn("Running", "Raising", "Lockstep");
+                    assertThat(vm.path("primary").asText())
+                            .matches(primary -> expectedServer.isEmpty() || primary.equals(expectedServer));
+                    assertThat(client.stats().replies()).isGreaterThan(initialStats.replies() + 20);
+                });
+        assertNoClientErrors();
+    }
+
+    /** Also where nobody can say how it is. */
+    void awaitReplies() {
+        var initialStats = client.stats();
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> {
+                    // No reply comes any more once its connection is gone.
+                    assertNoClientErrors();
+                    return client.stats().replies() > initialStats.replies() + 20;
+                });
+    }
+
+    void assertNoClientErrors() {
+        assertNoClientErrors(client.stats());
+    }
+
+    private static void assertNoClientErrors(SteadyClient.Stats stats) {
+        assertThat(stats).as("what the client of %s saw", VM).matches(SteadyClient.Stats::isErrorFree);
+    }
+
+    /** After what ends every connection. */
+    void reconnect() {
+        client.close();
+        client = connectClient(address);
+    }
+
+    /** The number of a line that is on its disk from now on. */
+    long append() {
+        return guest.append("line").orElseThrow();
+    }
+
+    /** As an operator asks for it. */
+    void switchOver() {
+        var response = RawApi.call(cluster.lab(), "POST", "/api/v1/vms/" + VM + "/switchover", "");
+        assertThat(response.status()).isEqualTo(202);
+    }
+
+    /** The process table's word. */
+    List<Lab.Qemu> qemus() {
+        return cluster.lab().qemus(VM);
+    }
+
+    Lab.Qemu qemu(String server) {
+        return qemus().stream()
+                .filter(qemu -> qemu.node().equals(server))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    void signal(String server, String signal) {
+        var pid = qemu(server).pid();
+        try {
+            assertThat(
+                            new ProcessBuilder("kill", "-" + signal, Long.toString(pid))
+                                    .start()
+                                    .waitFor())
+                    .isZero();
+        } catch (IOException | InterruptedException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    /** Of two that lost each other, the one that is not to go on. */
+    static void awaitKilled(Lab.Qemu qemu) {
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(ProcessHandle.of(qemu.pid()).filter(ProcessHandle::isAlive))
+                                .as("process of the QEMU that lost, on %s", qemu.node())
+                                .isEmpty());
+    }
+
+    @Override
+    public void close() {
+        client.close();
+    }
+}

@@ -1,0 +1,129 @@
+package dev.belay.system;
+
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+
+import com.tngtech.archunit.core.domain.JavaClasses;
+import dev.belay.http.Resource;
+import org.junit.jupiter.api.Test;
+
+/** Dependencies point one way: between modules, and away from QEMU. */
+class ModuleBoundariesTest {
+    private static final JavaClasses CLASSES = ProductClasses.ALL;
+
+    @Test
+    void decisionLogicDoesNotDependOnInfrastructure() {
+        noClasses()
+                .that()
+                .resideInAnyPackage(
+                        "dev.belay.model..",
+                        "dev.belay.decision..",
+                        "dev.belay.vm..",
+                        "dev.belay.server..",
+                        "dev.belay.replica..",
+                        "dev.belay.cluster..",
+                        "dev.belay.admin..")
+                .should()
+                .dependOnClassesThat()
+                .resideInAnyPackage(
+                        "dev.belay.persistence..",
+                        "dev.belay.node..",
+                        "dev.belay.feature..",
+                        "dev.belay.qemu..",
+                        "dev.belay.http..",
+                        "dev.belay.cli..",
+                        "dev.belay.lab..",
+                        "org.apache.ratis..",
+                        "com.esotericsoftware..",
+                        "com.fasterxml..")
+                .check(CLASSES);
+    }
+
+    @Test
+    void persistenceDoesNotDependOnHigherLayers() {
+        noClasses()
+                .that()
+                .resideInAPackage("dev.belay.persistence..")
+                .should()
+                .dependOnClassesThat()
+                .resideInAnyPackage(
+                        "dev.belay.node..",
+                        "dev.belay.feature..",
+                        "dev.belay.qemu..",
+                        "dev.belay.http..",
+                        "dev.belay.cli..",
+                        "dev.belay.lab..")
+                .check(CLASSES);
+    }
+
+    @Test
+    void adapterPackagesDoNotDependOnPersistenceOrNode() {
+        noClasses()
+                .that()
+                .resideInAnyPackage(
+                        "dev.belay.qemu..",
+                        "dev.belay.health..",
+                        "dev.belay.http..",
+                        "dev.belay.cli..")
+                .should()
+                .dependOnClassesThat()
+                .resideInAnyPackage(
+                        "dev.belay.persistence..", "dev.belay.node..", "dev.belay.lab..")
+                .check(CLASSES);
+    }
+
+    @Test
+    void onlyToolAndFenceAgentsStartProcesses() {
+        noClasses()
+                .that()
+                .haveNameNotMatching("dev.belay.(os.Tool|(fencing|bench|chaos|programs)[.].*)")
+                .should()
+                .callMethod(ProcessBuilder.class, "start")
+                .check(CLASSES);
+    }
+
+    @Test
+    void onlyRootPackageDependsOnDoctor() {
+        noClasses()
+                .that()
+                .resideOutsideOfPackages("dev.belay", "dev.belay.doctor..")
+                .should()
+                .dependOnClassesThat()
+                .resideInAPackage("dev.belay.doctor..")
+                .check(CLASSES);
+    }
+
+    @Test
+    void onlyHypervisorAdapterDependsOnQemu() {
+        noClasses()
+                .that()
+                .resideOutsideOfPackages(
+                        "dev.belay.qemu..",
+                        "dev.belay.node..",
+                        "dev.belay.config",
+                        // These convert disks with qemu-img, and take VMs from libvirt.
+                        "dev.belay.foreign.disk",
+                        "dev.belay.foreign.libvirt",
+                        "dev.belay.doctor..")
+                // The benchmarks' baseline is QEMU without Belay.
+                .and()
+                .haveNameNotMatching("dev.belay.bench.(BareColo|DiskGraphs)")
+                .should()
+                .dependOnClassesThat()
+                .resideInAPackage("dev.belay.qemu..")
+                .check(CLASSES);
+    }
+
+    @Test
+    void handlersAccessClusterOnlyThroughAdminInterfaces() {
+        noClasses()
+                .that()
+                .implement(Resource.class)
+                .should()
+                .dependOnClassesThat()
+                .resideInAnyPackage(
+                        "dev.belay.persistence..",
+                        "org.apache.pekko.cluster..",
+                        "dev.belay.feature")
+                .check(CLASSES);
+    }
+}

@@ -1,0 +1,147 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.lab.Lab;
+import dev.belay.lab.TestVm;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** Long operations that meet, with a real guest. A gate in front of qemu-img makes copies long. */
+@Tag("backup")
+class OverlappingOperationsTest {
+    private static final Path BLOCK_MARKER = Path.of("target/overlap/closed").toAbsolutePath();
+
+    @RegisterExtension
+    static final LabExtension LAB =
+            new LabExtension(
+                    "overlap",
+                    options -> options.withEnvironment(Map.of("BELAY_QEMU_IMG", installBlockingQemuImg())));
+
+    private final Lab lab = LAB.lab();
+    private final ClusterDriver cluster = new ClusterDriver(lab);
+
+    private static String installBlockingQemuImg() {
+        try {
+            var directory = Files.createDirectories(BLOCK_MARKER.resolveSibling(""));
+            Files.deleteIfExists(BLOCK_MARKER);
+            Script.installFake(
+                    directory,
+                    "qemu-img",
+                    """
+                    #!/bin/sh
+                    case $1 in convert | rebase) while [ -e '%s' ]; do sleep 0.05; done ;; esac
+                    exec '%s' "$@"
+                    """
+                            .formatted(BLOCK_MARKER, System.getenv("BELAY_QEMU_IMG")));
+            return directory.resolve("qemu-img").toString();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    @Test
+    void snapshotDelaysMigrationAndStopButNotKillOrServerShutdown() throws IOException {
+        var guest = cluster.createVm("web", TestVm.Disk.MIRRORED);
+        awaitProtected();
+        guest.append("first");
+
+        startBlockedSnapshot("one");
+        var target = cluster.otherServer(cluster.serverOf("web"));
+        lab.post("/api/v1/vms/web/move?to=" + target);
+        assertThat(cluster.vm("web").at("/transfer/waitingFor").asText()).contains("snapshot");
+        for (var job : List.of("verify", "backup?to=" + lab.sharedDirectory())) {
+            assertThat(RawApi.call(lab, "POST", "/api/v1/vms/web/" + job, "").errorText())
+                    .contains("migration of VM 'web'");
+        }
+        finishSnapshot();
+        awaitCondition(() -> cluster.serverOf("web").equals(target));
+        awaitProtected();
+
+        startBlockedSnapshot("two");
+        assertThat(lab.post("/api/v1/vms/web/stop?kill=true").at("/warnings/0").asText())
+                .contains("aborts the snapshot");
+        assertThat(awaitTask("FAILED").path("message").asText()).contains("powered off");
+        Files.delete(BLOCK_MARKER);
+        awaitVmState("Stopped");
+        lab.post("/api/v1/vms/web/start");
+        awaitProtected();
+        cluster.awaitReachable(guest);
+
+        runBelay("vm snapshot web three --wait");
+        guest.append("second");
+        startBlockedSnapshot("four");
+        lab.post("/api/v1/vms/web/stop");
+        assertThat(guest.append("after the snapshot")).contains(3L);
+        assertThat(cluster.vm("web").path("explanation").asText()).contains("shutdown is waiting");
+        finishSnapshot();
+        awaitVmState("Stopped");
+
+        // A stop cancels the copy that a start is waiting for.
+        runBelay("vm revert web four --yes");
+        Files.createFile(BLOCK_MARKER);
+        lab.post("/api/v1/vms/web/start");
+        awaitCondition(() -> cluster.vm("web").at("/transfer/totalBytes").asLong() > 0);
+        lab.post("/api/v1/vms/web/stop");
+        awaitVmState("Stopped");
+        Files.delete(BLOCK_MARKER);
+        lab.post("/api/v1/vms/web/start");
+        awaitProtected();
+        cluster.awaitReachable(guest);
+        assertThat(guest.lineCount()).isEqualTo(2);
+
+        startBlockedSnapshot("five");
+        var bootId = guest.bootId();
+        lab.shutDown(cluster.serverOf("web"));
+        cluster.awaitReachable(guest);
+        assertThat(guest.bootId()).isEqualTo(bootId);
+    }
+
+    private void startBlockedSnapshot(String name) throws IOException {
+        Files.createFile(BLOCK_MARKER);
+        runBelay("vm snapshot web " + name);
+        awaitCondition(() -> latestTask().path("totalBytes").asLong() > 0);
+    }
+
+    private void finishSnapshot() throws IOException {
+        Files.delete(BLOCK_MARKER);
+        awaitTask("DONE");
+    }
+
+    private JsonNode awaitTask(String state) {
+        awaitCondition(() -> !latestTask().path("state").asText().equals("RUNNING"));
+        var task = latestTask();
+        assertThat(task.path("state").asText()).as("%s", task).isEqualTo(state);
+        return task;
+    }
+
+    private JsonNode latestTask() {
+        return lab.get("/api/v1/tasks").orElseThrow().path(0);
+    }
+
+    private void awaitVmState(String state) {
+        awaitCondition(() -> cluster.vm("web").path("state").asText().equals(state));
+    }
+
+    private void awaitProtected() {
+        new DebianServer(lab, "web", "").awaitProtected();
+    }
+
+    private static void awaitCondition(Callable<Boolean> condition) {
+        await().atMost(ClusterDriver.TIMEOUT).until(condition);
+    }
+
+    private void runBelay(String args) throws IOException {
+        Script.run(("../../belay " + args + " --lab " + lab.name()).split(" ", -1));
+    }
+}

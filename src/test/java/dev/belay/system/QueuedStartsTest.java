@@ -1,0 +1,95 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.lab.Lab;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeSet;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** A server with several VMs is lost, and the other one starts one at a time. */
+@Tag("failover")
+class QueuedStartsTest {
+    private static final int VM_COUNT = 8;
+
+    @RegisterExtension
+    static final LabExtension LAB = new LabExtension("queue", Map.of("BELAY_STARTS_AT_ONCE", "1"));
+
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
+
+    /** The higher the number, the more important. */
+    private static String vmName(int priority) {
+        return "vm-" + priority;
+    }
+
+    /** Without a guest: what counts is in which order their QEMUs start. */
+    private void createVm(int priority, String server) {
+        var spec =
+                """
+                {"name": "%s", "memoryMiB": 32, "priority": %d, "placement": {"prefer": ["%s"]},
+                 "disks": [{"name": "data", "kind": "ephemeral", "sizeMiB": 16}]}
+                """
+                        .formatted(vmName(priority), priority, server);
+        var response = RawApi.call(cluster.lab(), "POST", "/api/v1/vms", spec);
+        assertThat(response.status()).as("%s", response).isEqualTo(201);
+    }
+
+    @Test
+    void restartsVmsByPriorityAndReportsQueuePositions() {
+        var failedServer = cluster.lab().servers().getFirst();
+        var survivor = cluster.otherServer(failedServer);
+        var priorities = IntStream.rangeClosed(1, VM_COUNT).boxed().toList();
+        priorities.forEach(priority -> createVm(priority, failedServer));
+        for (int priority : priorities) {
+            cluster.awaitRunning(vmName(priority));
+            assertThat(cluster.serverOf(vmName(priority))).isEqualTo(failedServer);
+        }
+
+        cluster.lab().kill(failedServer);
+        var queuePositions = new TreeSet<Integer>();
+        await().atMost(ClusterDriver.TIMEOUT)
+                .pollInterval(Duration.ofMillis(50))
+                .ignoreExceptions()
+                .until(() -> {
+                    var vms = cluster.lab().get("/api/v1/vms").orElseThrow();
+                    vms.valueStream()
+                            .filter(vm -> vm.path("turn").isInt())
+                            .peek(vm ->
+                                    assertThat(vm.path("explanation").asText())
+                                            .contains("position " + vm.path("turn").asInt()))
+                            .forEach(vm -> queuePositions.add(vm.path("turn").asInt()));
+                    return vms.valueStream()
+                            .allMatch(vm ->
+                                    vm.path("primary").asText().equals(survivor)
+                                            && vm.path("state").asText().equals("Running"));
+                });
+
+        assertThat(queuePositions).as("places in the queue that were told").contains(1, 2);
+        var startOrder =
+                priorities.stream()
+                        .sorted(Comparator.comparing(priority -> qemuStartTicks(vmName(priority), survivor)))
+                        .toList();
+        // One may have begun before the others were heard of, and a second one beside it.
+        assertThat(startOrder.indexOf(VM_COUNT)).as("%s", startOrder).isLessThanOrEqualTo(2);
+        assertThat(startOrder.subList(2, VM_COUNT))
+                .as("%s", startOrder)
+                .isSortedAccordingTo(Comparator.reverseOrder());
+    }
+
+    /** The process table's word. */
+    private long qemuStartTicks(String vm, String server) {
+        List<Lab.Qemu> qemus = cluster.lab().runningQemus(vm);
+        return qemus.stream()
+                .filter(qemu -> qemu.node().equals(server))
+                .findFirst()
+                .orElseThrow()
+                .startTimeTicks();
+    }
+}

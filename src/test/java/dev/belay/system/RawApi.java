@@ -1,0 +1,76 @@
+package dev.belay.system;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.lab.Lab;
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.format.DateTimeFormatter;
+
+/** Plain requests to a node, for what the lab's own client would not send. */
+final class RawApi {
+    private static final ObjectMapper JSON = new ObjectMapper();
+
+    record Response(int status, JsonNode body) {
+        String errorText() {
+            return body.path("detail").asText() + " " + body.path("errors");
+        }
+    }
+
+    private RawApi() {}
+
+    static Response call(Lab lab, String method, String path, String json) {
+        return call(lab.apis().getFirst(), method, path, json);
+    }
+
+    static Response call(URI api, String method, String path, String json) {
+        var response = send(api, method, path, json);
+        try {
+            return new Response(
+                    response.statusCode(),
+                    response.body().isEmpty() ? JSON.nullNode() : JSON.readTree(response.body()));
+        } catch (IOException e) {
+            throw new IllegalStateException(method + " " + path + " was answered otherwise", e);
+        }
+    }
+
+    /** As it is, for people. */
+    static String getText(Lab lab, String path) {
+        return send(lab.apis().getFirst(), "GET", path, "").body();
+    }
+
+    /** By the node's own clock, to the second. */
+    static Instant nodeTime(URI api) {
+        var date = send(api, "GET", "/health/live", "").headers().firstValue("Date").orElseThrow();
+        return DateTimeFormatter.RFC_1123_DATE_TIME.parse(date, Instant::from);
+    }
+
+    private static HttpResponse<String> send(URI api, String method, String path, String json) {
+        // A client of its own: a pooled connection would outlive the node that is cut from power.
+        try (var client = HttpClient.newBuilder().connectTimeout(Duration.ofSeconds(5)).build()) {
+            var request =
+                    HttpRequest.newBuilder(api.resolve(path))
+                            .timeout(Duration.ofSeconds(20))
+                            .header("Content-Type", "application/json")
+                            .method(
+                                    method,
+                                    json.isEmpty()
+                                            ? BodyPublishers.noBody()
+                                            : BodyPublishers.ofString(json))
+                            .build();
+            return client.send(request, BodyHandlers.ofString());
+        } catch (IOException e) {
+            throw new IllegalStateException(method + " " + path + " failed: " + e.getMessage(), e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException(e);
+        }
+    }
+}

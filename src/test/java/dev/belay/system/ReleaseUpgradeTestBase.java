@@ -1,0 +1,353 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.chaos.NetworkNamespace;
+import dev.belay.cluster.ClusterVersion;
+import dev.belay.lab.LabOptions;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.UncheckedIOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.awaitility.core.ThrowingRunnable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
+
+/**
+ * A cluster of a released version lost its power, and its nodes come back with this version:
+ * nothing that it stored is lost. See {@code releases/README.md}.
+ */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+abstract class ReleaseUpgradeTestBase {
+    private static final Path RELEASES_DIRECTORY = Path.of("releases");
+    private static final ObjectMapper JSON = new ObjectMapper();
+
+    /** Of a VM: what follows from where it is. The rest never changes by itself. */
+    private static final List<String> VOLATILE_VM_FIELDS =
+            List.of(
+                    "state",
+                    "protection",
+                    "primary",
+                    "secondary",
+                    "progress",
+                    "lockstep",
+                    "epoch",
+                    "explanation",
+                    "failovers",
+                    "failures");
+
+    /** Of a server: what runs there, and what its machine is like. */
+    private static final List<String> VOLATILE_SERVER_FIELDS =
+            List.of(
+                    "api",
+                    "incarnation",
+                    "memoryMiB",
+                    "reservedMiB",
+                    "freeMiB",
+                    "qemu",
+                    "machine",
+                    "accelerator",
+                    "cpu",
+                    "components",
+                    "health",
+                    "lockstep",
+                    "vms",
+                    "secondaries",
+                    "explanation");
+
+    /** Each release has stored one VM at level SYSTEM, by this name. */
+    private static final String LOCKSTEP_VM = "twin";
+
+    /** From where the guests are asked. */
+    private static final String CLIENT_NODE = "witness";
+
+    private final LabExtension labExtension;
+    private final Recording recording;
+    private ClusterDriver cluster;
+
+    ReleaseUpgradeTestBase(LabExtension labExtension, Recording recording) {
+        this.labExtension = labExtension;
+        this.recording = recording;
+    }
+
+    /** What the cluster of one version stored, and said just before its power went. */
+    static final class Recording {
+        private final Path directory;
+        private final List<Path> links = new ArrayList<>();
+
+        /**
+         * @param release the name of its directory
+         */
+        Recording(String release) {
+            directory = RELEASES_DIRECTORY.resolve(release);
+        }
+
+        LabOptions unpack(LabOptions options, Path to) {
+            run("tar", "xJf", directory.resolve("data.tar.xz").toString(), "-C", to.toString());
+            for (var vm : jsonLines("vms.jsonl")) {
+                linkBootFile(vm.path("kernel"), "BELAY_GUEST_KERNEL");
+                linkBootFile(vm.path("initrd"), "BELAY_GUEST_INITRD");
+            }
+            return options.withRestoreFrom(to);
+        }
+
+        /** The VMs boot a file of their servers', which is to be where it was. */
+        private void linkBootFile(JsonNode pathField, String targetEnvVar) {
+            var path = Path.of(pathField.asText());
+            if (pathField.isNull() || Files.exists(path)) {
+                return;
+            }
+            try {
+                Files.createDirectories(path.getParent());
+                Files.deleteIfExists(path);
+                links.add(Files.createSymbolicLink(path, Path.of(System.getenv(targetEnvVar))));
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+
+        private void removeLinks() throws IOException {
+            for (var link : links) {
+                Files.delete(link);
+                var directory = String.valueOf(link.getParent());
+                run("rmdir", "--ignore-fail-on-non-empty", directory);
+            }
+        }
+
+        JsonNode json(String file) {
+            return jsonLines(file).getFirst();
+        }
+
+        private List<JsonNode> jsonLines(String file) {
+            try (Stream<String> lines = Files.lines(directory.resolve(file))) {
+                return lines.map(ReleaseUpgradeTestBase::parse).toList();
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+
+        /** Returns the recorded line count and SHA-256 of a VM's disk, or of "VM/snapshot". */
+        String checksum(String name) throws IOException {
+            return Files.readAllLines(directory.resolve("disks.txt")).stream()
+                    .filter(line -> line.startsWith(name + " "))
+                    .findFirst()
+                    .orElseThrow()
+                    .substring(name.length() + 1);
+        }
+
+        /** The VMs whose lines on disk were counted, and what was counted. */
+        Map<String, String> diskChecksums() throws IOException {
+            var vmNames = jsonLines("vms.jsonl").stream().map(vm -> vm.path("name").asText()).toList();
+            return Files.readAllLines(directory.resolve("disks.txt")).stream()
+                    .map(line -> line.split(" ", 2))
+                    .filter(fields -> vmNames.contains(fields[0]))
+                    .collect(Collectors.toMap(fields -> fields[0], fields -> fields[1]));
+        }
+    }
+
+    /** The guests keep their addresses; this machine may have other ones in their network. */
+    @BeforeAll
+    void joinGuestNetwork() {
+        cluster = new ClusterDriver(labExtension.lab());
+        run(
+                "ip",
+                "-n",
+                labExtension.lab().namespace(CLIENT_NODE),
+                "address",
+                "add",
+                "10.91.0.99/24",
+                "dev",
+                "br0");
+    }
+
+    @AfterAll
+    void removeLinks() throws IOException {
+        recording.removeLinks();
+    }
+
+    @Test
+    void preservesAllEvents() {
+        var expected = recording.json("events.json").path("events");
+
+        awaitThat(() -> {
+            var actual = get("/api/v1/events?max=" + expected.size()).path("events");
+            assertThat(actual).hasSameSizeAs(expected);
+            assertThat(actual).zipSatisfy(expected, ReleaseUpgradeTestBase::assertContainsJson);
+        });
+    }
+
+    @Test
+    void preservesAllFailoverReports() {
+        for (var vm : recording.jsonLines("failovers.jsonl")) {
+            var expected = vm.path("failovers").valueStream().toArray(JsonNode[]::new);
+            var path = "/api/v1/vms/" + vm.path("vm").asText() + "/failovers";
+            awaitThat(() -> {
+                var actual = get(path);
+                assertThat(actual.size()).isGreaterThanOrEqualTo(expected.length);
+                for (int k = 0; k < expected.length; k++) {
+                    assertContainsJson(actual.path(k), expected[k]);
+                }
+            });
+        }
+    }
+
+    @Test
+    void preservesVmsAndServers() {
+        for (var expected : recording.jsonLines("vms.jsonl")) {
+            awaitThat(() -> assertUnchangedExcept(expected, cluster.vm(expected.path("name").asText()), VOLATILE_VM_FIELDS));
+        }
+        for (var expected : recording.json("servers.json")) {
+            awaitThat(() -> assertUnchangedExcept(expected, cluster.node(expected.path("name").asText()), VOLATILE_SERVER_FIELDS));
+        }
+    }
+
+    /**
+     * This test comes late, as it lowers a level: in lockstep an emulated guest may take minutes to
+     * boot on a busy machine.
+     */
+    @Test
+    @Order(Order.DEFAULT + 1)
+    void vmsRunWithDataIntact() throws IOException {
+        var recordedVm =
+                recording.jsonLines("vms.jsonl").stream()
+                        .filter(vm -> vm.path("name").asText().equals(LOCKSTEP_VM))
+                        .findFirst()
+                        .orElseThrow();
+        awaitThat(() -> {
+            var actual = cluster.vm(LOCKSTEP_VM);
+            assertThat(actual.path("state").asText()).isEqualTo("Lockstep");
+            assertThat(actual.path("epoch").asLong()).isGreaterThan(recordedVm.path("epoch").asLong());
+        });
+        cluster.lab().post("/api/v1/vms/" + LOCKSTEP_VM + "/protect?level=restart");
+
+        recording.diskChecksums().forEach(this::awaitChecksum);
+    }
+
+    /** The cluster may be more than one version behind, and gets there in one go. */
+    @Test
+    @Order(Order.DEFAULT + 2)
+    void updateCanBeFinished() {
+        awaitThat(cluster::finishUpdate);
+
+        assertThat(get("/api/v1/cluster/version").path("version").asInt())
+                .isEqualTo(ClusterVersion.NEWEST);
+    }
+
+    /**
+     * @param expectedChecksum the number of lines on the guest's disk, and their SHA-256
+     */
+    void awaitChecksum(String vm, String expectedChecksum) {
+        awaitThat(() -> {
+            var address = cluster.vm(vm).path("address").asText();
+            assertThat(onGuestNetwork(() -> requestChecksum(address))).as(vm).contains(expectedChecksum);
+        });
+    }
+
+    /** A node that has just come back may not have read all of its journal. */
+    static void awaitThat(ThrowingRunnable assertion) {
+        await().atMost(ClusterDriver.TIMEOUT).ignoreExceptions().untilAsserted(assertion);
+    }
+
+    JsonNode get(String path) {
+        return cluster.lab().get(path).orElseThrow();
+    }
+
+    static List<String> describeDiskFiles(String vm, JsonNode files) {
+        return files.path("disks")
+                .valueStream()
+                .filter(file -> file.path("vm").asText().equals(vm))
+                .map(file ->
+                        Stream.of("server", "disk", "sizeMiB", "whole", "newest", "free")
+                                .map(field -> file.path(field).asText())
+                                .collect(Collectors.joining(" ")))
+                .sorted()
+                .toList();
+    }
+
+    private static void assertUnchangedExcept(JsonNode expected, JsonNode actual, List<String> ignoredFields) {
+        expected.properties().stream()
+                .filter(field -> !ignoredFields.contains(field.getKey()))
+                .forEach(field -> assertContainsJson(actual.path(field.getKey()), field.getValue()));
+    }
+
+    /** All that was there is there; later versions may tell more beside it. */
+    static void assertContainsJson(JsonNode actual, JsonNode expected) {
+        if (expected.isObject()) {
+            expected.properties()
+                    .forEach(field -> assertContainsJson(actual.path(field.getKey()), field.getValue()));
+        } else if (expected.isArray()) {
+            assertThat(actual).as("%s", expected).hasSameSizeAs(expected);
+            for (int k = 0; k < expected.size(); k++) {
+                assertContainsJson(actual.path(k), expected.path(k));
+            }
+        } else {
+            assertThat(actual).isEqualTo(expected);
+        }
+    }
+
+    /** Runs the task in a network namespace that reaches the guests' recorded addresses. */
+    <T> T onGuestNetwork(Callable<T> task) throws ExecutionException, InterruptedException {
+        var result =
+                new FutureTask<>(() -> {
+                    NetworkNamespace.enter(cluster.lab().namespace(CLIENT_NODE));
+                    return task.call();
+                });
+        Thread.ofPlatform().start(result);
+        return result.get();
+    }
+
+    private static Optional<String> requestChecksum(String address) {
+        try (var socket = new Socket()) {
+            socket.connect(new InetSocketAddress(address, 8), 2000);
+            socket.setSoTimeout(2000);
+            socket.getOutputStream().write("?\n".getBytes(StandardCharsets.US_ASCII));
+            return Optional.ofNullable(
+                    new BufferedReader(
+                                    new InputStreamReader(
+                                            socket.getInputStream(), StandardCharsets.US_ASCII))
+                            .readLine());
+        } catch (IOException e) {
+            return Optional.empty();
+        }
+    }
+
+    private static JsonNode parse(String line) {
+        try {
+            return JSON.readTree(line);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private static void run(String... command) {
+        try {
+            var process = new ProcessBuilder(command).inheritIO().start();
+            assertThat(process.waitFor()).as(String.join(" ", command)).isZero();
+        } catch (IOException | InterruptedException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+}

@@ -1,0 +1,108 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.List;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** A VM gets larger, and its disk outlives it. No acknowledged line is lost by either. */
+@Tag("disks")
+class ResizeAndDiskReuseTest {
+    private static final String VM = "changed";
+    private static final Pattern OLD_DISKS_HINT = Pattern.compile("--with-old-disks=(e[0-9]+)");
+    private static final String VM_PATH = "/api/v1/vms/" + VM;
+
+    @RegisterExtension static final LabExtension LAB = LabExtension.shared();
+
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
+
+    private JsonNode call(String method, String path, String body) {
+        var response = RawApi.call(cluster.lab(), method, path, body);
+        assertThat(response.status()).as("%s %s: %s", method, path, response.body()).isLessThan(300);
+        return response.body();
+    }
+
+    private void stopVm() {
+        call("POST", VM_PATH + "/stop?kill=true", "");
+        await().atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .until(() -> cluster.vm(VM).path("state").asText().equals("Stopped"));
+    }
+
+    /** Others have left theirs in the same lab. */
+    private List<String> diskSizes() {
+        return call("GET", "/api/v1/disks", "")
+                .path("disks")
+                .valueStream()
+                .filter(file -> file.path("vm").asText().equals(VM))
+                .map(file -> file.path("sizeMiB").asText())
+                .toList();
+    }
+
+    /** As it was created, in the words of a specification. */
+    private ObjectNode spec() {
+        var vm = cluster.vm(VM);
+        var spec = new ObjectMapper().createObjectNode();
+        for (var field : new String[] {"name", "memoryMiB", "kernel", "initrd", "commandLine"}) {
+            spec.set(field, vm.path(field));
+        }
+        var disk = spec.putArray("disks").addObject();
+        disk.put("name", "data").put("kind", "mirrored");
+        disk.set("sizeMiB", vm.at("/disks/0/sizeMiB"));
+        spec.putArray("nics").addObject().put("bridge", "br0");
+        return spec;
+    }
+
+    @Test
+    void keepsDataWhenVmIsResizedAndNewVmInheritsDisk() {
+        var mirroredVm = MirroredVmDriver.create(cluster, VM);
+        var guest = mirroredVm.guest();
+        assertThat(guest.append("first")).contains(1L);
+
+        stopVm();
+        call(
+                "PATCH",
+                VM_PATH,
+                "{\"memoryMiB\": 160, \"disks\": [{\"name\": \"data\", \"sizeMiB\": 96}]}");
+        call("POST", VM_PATH + "/start", "");
+        mirroredVm.awaitMirrored();
+        assertThat(guest.lineCount()).isEqualTo(1);
+        assertThat(diskSizes()).containsExactly("96", "96");
+        var failedServer = cluster.serverOf(VM);
+        mirroredVm.assertFailsOver(() -> cluster.lab().kill(failedServer));
+        cluster.lab().start(failedServer);
+        mirroredVm.awaitMirrored();
+
+        var spec = spec();
+        var lines = guest.lineCount();
+        cluster.deleteVm(VM);
+        var hint = OLD_DISKS_HINT.matcher(createVm("", spec).path("warnings").toString());
+        assertThat(hint.find()).isTrue();
+        cluster.awaitReachable(guest);
+        assertThat(guest.lineCount()).isZero();
+
+        // Whoever reads the hint only then follows it.
+        cluster.deleteVm(VM);
+        createVm("?disks=" + hint.group(1), spec);
+        mirroredVm.awaitMirrored();
+        assertThat(guest.lineCount()).isEqualTo(lines);
+
+        var latestEpoch = cluster.epoch(VM);
+        cluster.deleteVm(VM);
+        createVm("?of=%s&disks=e%d".formatted(VM, latestEpoch), spec.put("name", "renamed"));
+        cluster.awaitRunning("renamed");
+        cluster.awaitReachable(guest);
+        assertThat(guest.lineCount()).isEqualTo(lines);
+    }
+
+    private JsonNode createVm(String query, ObjectNode spec) {
+        return call("POST", "/api/v1/vms" + query, spec.toString());
+    }
+}

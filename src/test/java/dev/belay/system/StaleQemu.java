@@ -1,0 +1,67 @@
+package dev.belay.system;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.lab.Lab;
+import java.io.IOException;
+
+/**
+ * A VM's QEMU on a server that is paused: it alone goes on, and the leash that would end it sleeps
+ * on. Only the kernel's gate keeps it from being heard.
+ */
+record StaleQemu(Lab lab, String vm, String server) {
+    /** Packets each way; more than waited for it while it slept. */
+    private static final int MIN_PACKETS = 100;
+
+    /** Whoever asks the VM from that server's network asks this copy, too, and it answers. */
+    void resumeAndAwaitTraffic() {
+        // A switch that learns nothing sends each question to every copy.
+        run("ip -n " + lab.namespace(server) + " link set br0 type bridge ageing_time 0");
+        long initialCount = tapPacketCount();
+        run("kill -CONT " + pid());
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> tapPacketCount() > initialCount + MIN_PACKETS);
+        run("ip -n " + lab.namespace(server) + " link set br0 type bridge ageing_time 30000");
+    }
+
+    private long pid() {
+        return lab.qemus(vm).stream()
+                .filter(qemu -> qemu.node().equals(server))
+                .findFirst()
+                .orElseThrow()
+                .pid();
+    }
+
+    /** What guests there have heard and said, whether or not the gate let it pass. */
+    private long tapPacketCount() {
+        var links = run("ip -n " + lab.namespace(server) + " -s -j link show type tun");
+        try {
+            return new ObjectMapper()
+                    .readTree(links)
+                    .valueStream()
+                    .map(tap -> tap.path("stats64"))
+                    .mapToLong(stats -> Math.min(packets(stats, "rx"), packets(stats, "tx")))
+                    .sum();
+        } catch (IOException e) {
+            throw new AssertionError("ip says " + links, e);
+        }
+    }
+
+    private static long packets(JsonNode stats, String direction) {
+        return stats.path(direction).path("packets").asLong();
+    }
+
+    private static String run(String command) {
+        try {
+            var process = new ProcessBuilder(command.split(" ")).redirectErrorStream(true).start();
+            var output = new String(process.getInputStream().readAllBytes(), UTF_8);
+            assertThat(process.waitFor()).as("%s: %s", command, output).isZero();
+            return output;
+        } catch (IOException | InterruptedException e) {
+            throw new AssertionError(command, e);
+        }
+    }
+}

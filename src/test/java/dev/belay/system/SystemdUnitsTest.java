@@ -1,0 +1,88 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The systemd units, as far as one can tell without a systemd that runs them. */
+class SystemdUnitsTest {
+    private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
+    private static final Path FIREWALL_UNIT =
+            ROOT.resolve("deployment/systemd/belay-docker-firewall.service");
+    private static final Pattern SHELL_COMMAND = Pattern.compile("(?m)^ExecStart=/bin/sh -c '(.*)'$");
+
+    /** A slip in a unit is a line that systemd ignores. */
+    @Test
+    void unitsPassSystemdAnalyzeVerify(@TempDir Path directory) throws IOException {
+        var analyze = Path.of("/usr/bin/systemd-analyze");
+        assumeThat(analyze).exists();
+        List<String> command = new ArrayList<>(List.of(analyze.toString(), "verify"));
+        for (var unit :
+                List.of(
+                        ROOT.resolve("deployment/systemd/belay-node.service"),
+                        FIREWALL_UNIT,
+                        ROOT.resolve("deployment/docker/belay-container.service"))) {
+            var copy = directory.resolve(unit.getFileName());
+            // The programs have to be there. Not every machine has Docker.
+            Files.writeString(
+                    copy,
+                    Files.readString(unit)
+                            .replace("/opt/belay/", ROOT + "/")
+                            .replace("/usr/bin/docker", "/bin/true"));
+            command.add(copy.toString());
+        }
+
+        assertThat(Script.run(command.toArray(String[]::new))).doesNotContain("belay-");
+    }
+
+    @Test
+    void addsVmRulesToDockerFirewallOnlyOnce(@TempDir Path directory) throws IOException {
+        Script.installFake(
+                directory,
+                "iptables",
+                """
+                #!/bin/sh
+                rules=${0%/*}/rules
+                how=$3
+                shift 3
+                case $how in
+                  -S) ;;
+                  -C) grep -qxF -- "$*" "$rules" ;;
+                  -I) echo "$*" >>"$rules" ;;
+                esac
+                """);
+        // Docker has no such chain there.
+        Script.installFake(directory, "ip6tables", "#!/bin/sh\nexit 1\n");
+
+        for (int start = 0; start < 2; start++) {
+            Script.run("env", "PATH=" + directory + ":/usr/bin:/bin", "/bin/sh", "-c", firewallCommand());
+        }
+
+        assertThat(directory.resolve("rules"))
+                .hasContent(
+                        """
+                        DOCKER-USER -m physdev --physdev-is-bridged --physdev-in bly+ -j ACCEPT
+                        DOCKER-USER -m physdev --physdev-is-bridged --physdev-out bly+ -j ACCEPT
+                        """);
+    }
+
+    @Test
+    void firewallUnitSucceedsWithoutIptables(@TempDir Path emptyDirectory) throws IOException {
+        assertThat(Script.run("env", "PATH=" + emptyDirectory, "/bin/sh", "-c", firewallCommand())).isEmpty();
+    }
+
+    /** What the unit for Docker's firewall has a shell do, after systemd has read it. */
+    static String firewallCommand() throws IOException {
+        var matcher = SHELL_COMMAND.matcher(Files.readString(FIREWALL_UNIT).replace("\\\n", " "));
+        assertThat(matcher.find()).as("a command for a shell in %s", FIREWALL_UNIT).isTrue();
+        return matcher.group(1).replace("$$", "$");
+    }
+}

@@ -1,0 +1,66 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.lab.ComponentFault;
+import dev.belay.lab.TestVm;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** A part of a server fails, and the server lives on. */
+@Tag("network")
+class UnhealthyServerMigrationTest {
+    private static final String VM = "connected";
+
+    @RegisterExtension static final LabExtension LAB = LabExtension.shared();
+
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
+
+    private String uplinkHealth(String server) {
+        return cluster.node(server)
+                .path("components")
+                .valueStream()
+                .filter(component -> component.path("kind").asText().equals("UPLINK"))
+                .map(component -> component.path("health").asText())
+                .findFirst()
+                .orElse("");
+    }
+
+    @Test
+    @Tag("smoke")
+    void vmMigratesWhenServerLosesUplink() {
+        var guest = cluster.createVm(VM, TestVm.Disk.EPHEMERAL);
+        var bootId = guest.bootId();
+        var unhealthyServer = cluster.serverOf(VM);
+        try (var client = new ContinuousClient(guest.address(), 7)) {
+            await().atMost(ClusterDriver.TIMEOUT).until(() -> client.replyCount() > 20);
+
+            cluster.lab().fail(unhealthyServer, ComponentFault.UPLINK_CARRIER);
+            await().atMost(ClusterDriver.TIMEOUT)
+                    .ignoreExceptions()
+                    .until(() -> cluster.serverOf(VM).equals(cluster.otherServer(unhealthyServer)));
+            await().atMost(ClusterDriver.TIMEOUT)
+                    .ignoreExceptions()
+                    .until(() -> uplinkHealth(unhealthyServer).equals("FAILED"));
+            var repliesBefore = client.replyCount();
+            await().atMost(ClusterDriver.TIMEOUT).until(() -> client.replyCount() > repliesBefore + 50);
+            var replies = client.finish();
+            assertThat(replies.getLast())
+                    .as("none lost, none twice")
+                    .startsWith(replies.size() + " ");
+        }
+        assertThat(guest.bootId()).as("never rebooted").isEqualTo(bootId);
+        assertThat(cluster.lastFailoverReport(VM).path("cause").asText())
+                .contains("br0 has failed", "up0 has no carrier");
+
+        cluster.lab().repair(unhealthyServer, ComponentFault.Component.UPLINK);
+        await().atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .until(() -> uplinkHealth(unhealthyServer).equals("HEALTHY"));
+        assertThat(cluster.serverOf(VM)).as("nothing moves back").isEqualTo(cluster.otherServer(unhealthyServer));
+        cluster.awaitSingleQemu(VM);
+        cluster.deleteVm(VM);
+    }
+}

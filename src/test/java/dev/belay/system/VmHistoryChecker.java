@@ -1,0 +1,198 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.chaos.NetworkNamespace;
+import dev.belay.lab.Lab;
+import dev.belay.lab.TestVm;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/**
+ * What the world saw of one VM while faults went on, and whether that could be.
+ *
+ * <p>Three kinds of witnesses run until it is closed: one in the network of each server and one
+ * outside ask port 9 which boot of the guest answers there; one looks whether two servers let a
+ * QEMU of the VM be heard ({@link PacketFilterMonitor}); one appends lines to the guest's shared disk.
+ */
+final class VmHistoryChecker implements AutoCloseable {
+    private static final long POLL_INTERVAL_MILLIS = 100;
+    private static final String OUTSIDE = "outside";
+
+    private final Lab lab;
+    private final String vm;
+    private final GuestClient guest;
+    private final PacketFilterMonitor filterMonitor;
+    private final List<Thread> observers = new ArrayList<>();
+    private final Set<String> locations = new HashSet<>();
+    private final List<Observation> observations = new ArrayList<>();
+    private final List<Long> acknowledgedLines = new ArrayList<>();
+    private volatile boolean closed;
+
+    /**
+     * A boot of the guest answered.
+     *
+     * @param sentNanos when it was asked, in ns
+     * @param receivedNanos when the answer was there
+     */
+    private record Observation(String bootId, String location, long sentNanos, long receivedNanos) {}
+
+    private VmHistoryChecker(Lab lab, String vm, GuestClient guest) {
+        this.lab = lab;
+        this.vm = vm;
+        this.guest = guest.withShortTimeout();
+        this.filterMonitor = new PacketFilterMonitor(lab, vm);
+    }
+
+    /** Lines are appended, and looked for, only where the disk is shared: others come anew. */
+    static VmHistoryChecker start(Lab lab, String vm, GuestClient guest, TestVm.Disk disk) {
+        var checker = new VmHistoryChecker(lab, vm, guest);
+        for (var server : lab.servers()) {
+            checker.startProbing(server, () -> checker.probeFrom(server));
+        }
+        checker.startProbing(OUTSIDE, () -> checker.probe(OUTSIDE));
+        if (disk == TestVm.Disk.SHARED) {
+            checker.startObserver("appends", checker::append);
+        }
+        return checker;
+    }
+
+    private void startProbing(String location, Runnable task) {
+        locations.add(location);
+        startObserver("asks " + location, task);
+    }
+
+    private void startObserver(String threadName, Runnable task) {
+        observers.add(
+                Thread.ofPlatform()
+                        .daemon()
+                        .name(threadName)
+                        .start(() -> {
+                            while (!closed) {
+                                task.run();
+                                try {
+                                    Thread.sleep(POLL_INTERVAL_MILLIS);
+                                } catch (InterruptedException e) {
+                                    return;
+                                }
+                            }
+                        }));
+    }
+
+    private void probeFrom(String server) {
+        // Each time: after a power cut the server comes back with a new one.
+        if (NetworkNamespace.enter(lab.namespace(server))) {
+            probe(server);
+        }
+    }
+
+    private void probe(String location) {
+        var sentNanos = System.nanoTime();
+        guest.bootId()
+                .ifPresent(bootId -> {
+                    synchronized (this) {
+                        observations.add(new Observation(bootId, location, sentNanos, System.nanoTime()));
+                    }
+                });
+    }
+
+    private void append() {
+        guest.append("line")
+                .ifPresent(number -> {
+                    synchronized (this) {
+                        acknowledgedLines.add(number);
+                    }
+                });
+    }
+
+    /** How many boots of the guest were seen. */
+    synchronized long bootCount() {
+        return observations.stream().map(Observation::bootId).distinct().count();
+    }
+
+    /**
+     * Fails if two copies were active, or if a line is lost whose writing was acknowledged; and if
+     * a witness had its eyes closed. The guest has to answer by now.
+     */
+    void check() {
+        awaitRepliesAtAllLocations();
+        assertThat(observers).as("witnesses of %s", vm).allMatch(Thread::isAlive);
+        assertConsistent();
+    }
+
+    /** Where there is power now; everywhere else it was seen before. */
+    private void awaitRepliesAtAllLocations() {
+        var now = System.nanoTime();
+        var poweredLocations = locations.stream().filter(this::hasNetwork).toList();
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() -> {
+                    assertThat(locationsWithRepliesSince(now)).containsAll(poweredLocations);
+                    assertThat(locationsWithRepliesSince(Long.MIN_VALUE)).containsAll(locations);
+                });
+    }
+
+    private boolean hasNetwork(String location) {
+        return location.equals(OUTSIDE) || Files.exists(Path.of("/run/netns", lab.namespace(location)));
+    }
+
+    /** From where questions were answered that were asked since then. */
+    private synchronized Set<String> locationsWithRepliesSince(long sinceNanos) {
+        return observations.stream()
+                .filter(observation -> observation.sentNanos >= sinceNanos)
+                .map(Observation::location)
+                .collect(Collectors.toSet());
+    }
+
+    private synchronized void assertConsistent() {
+        assertThat(findOverlappingBoots()).as("boots of %s that answered at the same time", vm).isEmpty();
+        filterMonitor.check();
+        assertThat(acknowledgedLines)
+                .as("numbers of acknowledged lines: a lost line's number comes again")
+                .isSorted()
+                .doesNotHaveDuplicates();
+        if (!acknowledgedLines.isEmpty()) {
+            assertThat(new GuestClient(guest.address()).lineCount())
+                    .as("lines on the disk")
+                    .isGreaterThanOrEqualTo(acknowledgedLines.getLast());
+        }
+    }
+
+    /** A boot that answered a question asked after a later boot had answered. */
+    private List<String> findOverlappingBoots() {
+        Map<String, List<Observation>> byBoot = new LinkedHashMap<>();
+        observations.stream()
+                .sorted(Comparator.comparingLong(Observation::receivedNanos))
+                .forEach(observation ->
+                        byBoot.computeIfAbsent(observation.bootId, _ -> new ArrayList<>()).add(observation));
+        var violations = new ArrayList<String>();
+        var boots = new ArrayList<>(byBoot.values());
+        for (int i = 1; i < boots.size(); i++) {
+            var firstReply = boots.get(i).getFirst();
+            for (var earlierBoot : boots.subList(0, i)) {
+                earlierBoot.stream()
+                        .filter(observation -> observation.sentNanos > firstReply.receivedNanos)
+                        .map(observation ->
+                                "%s answered %d ms after %s had"
+                                        .formatted(observation, (observation.sentNanos - firstReply.receivedNanos) / 1_000_000, firstReply))
+                        .forEach(violations::add);
+            }
+        }
+        return violations;
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        filterMonitor.close();
+        observers.forEach(Thread::interrupt);
+    }
+}

@@ -1,0 +1,34 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The guide that the compose file starts beside a new cluster, without a container. */
+class WhatNextScriptTest {
+    @Test
+    void printsPendingNodesAndThenNextSteps(@TempDir Path directory) throws IOException {
+        // The second node is ready when it is asked again.
+        Script.installFake(
+                directory,
+                "health",
+                """
+                #!/bin/sh
+                [ "$BELAY_HTTP_ADDRESS" = 192.0.2.1 ] || ! mkdir "${0%/*}/asked" 2>/dev/null
+                """);
+        Script.installFake(directory, "sleep", "#!/bin/sh\n");
+
+        var output =
+                Script.run(
+                        "env",
+                        "PATH=" + directory + ":" + System.getenv("PATH"),
+                        "../../deployment/docker/what-next",
+                        "alpha=192.0.2.1",
+                        "bravo=192.0.2.2");
+
+        assertThat(output).startsWith("Waiting for bravo (").contains("belay vm create");
+    }
+}

@@ -1,0 +1,36 @@
+package dev.belay.bench;
+
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Stream;
+
+/** Lays out a table for people. */
+final class ColumnFormatter {
+    private ColumnFormatter() {}
+
+    /**
+     * @param leftAlignedColumns how many of the first columns are words, which begin at the same place. Numbers
+     *     end there
+     */
+    static String formatTable(int leftAlignedColumns, List<String> header, List<List<String>> rows) {
+        var lines = Stream.concat(Stream.of(header), rows.stream()).toList();
+        var text = new StringBuilder();
+        for (var line : lines) {
+            text.append(text.isEmpty() ? "" : "\n");
+            for (int i = 0; i < header.size(); i++) {
+                int column = i;
+                int width = lines.stream().mapToInt(cells -> cells.get(column).length()).max().orElse(0);
+                var padding = " ".repeat(width - line.get(i).length());
+                text.append(i < leftAlignedColumns ? line.get(i) + padding : padding + line.get(i));
+                text.append(i < header.size() - 1 ? "  " : "");
+            }
+        }
+        return text.toString();
+    }
+
+    /** Three digits of a number, or more of a large one. */
+    static String formatNumber(double value) {
+        return String.format(
+                Locale.ROOT, value >= 100 ? "%.0f" : value >= 10 ? "%.1f" : "%.2f", value);
+    }
+}

@@ -1,0 +1,141 @@
+package dev.belay.bench;
+
+import dev.belay.lab.LabException;
+import dev.belay.lab.ComponentFault;
+import dev.belay.lab.SteadyClient;
+import dev.belay.lab.TestVm;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** What the clients of a VM at level COMPONENT notice when a disk or an uplink fails. */
+final class ComponentFailureBenchmark {
+    private static final double DISK_ERROR_TARGET_MILLIS = 100;
+    private static final double DISK_HANG_TARGET_MILLIS = 1000;
+    private static final double UPLINK_TARGET_MILLIS = 300;
+    private static final int WRITE_COUNT = 200;
+
+    /** What fails, where, and how long a client may wait for it. */
+    private enum Scenario {
+        PRIMARY_DISK_ERROR("its own disk fails", ComponentFault.DISK_ERROR, true, DISK_ERROR_TARGET_MILLIS),
+        PRIMARY_DISK_HANG("its own disk falls silent", ComponentFault.DISK_HANG, true, DISK_HANG_TARGET_MILLIS),
+        MIRROR_DISK_ERROR("the disk with its copy fails", ComponentFault.DISK_ERROR, false, DISK_ERROR_TARGET_MILLIS),
+        UPLINK_DOWN("its server's uplink loses the carrier", ComponentFault.UPLINK_CARRIER, true, UPLINK_TARGET_MILLIS);
+
+        private final String description;
+        private final ComponentFault fault;
+        private final boolean onPrimary;
+        private final double targetMillis;
+
+        Scenario(String description, ComponentFault fault, boolean onPrimary, double targetMillis) {
+            this.description = description;
+            this.fault = fault;
+            this.onPrimary = onPrimary;
+            this.targetMillis = targetMillis;
+        }
+    }
+
+    private ComponentFailureBenchmark() {}
+
+    static List<Metric> measure(Benchmark.Plan plan) {
+        return Stream.of(Scenario.values()).flatMap(scenario -> measure(scenario, plan).stream()).toList();
+    }
+
+    private static List<Metric> measure(Scenario scenario, Benchmark.Plan plan) {
+        var writeLatencies = new ArrayList<Double>();
+        var replyLatencies = new ArrayList<Double>();
+        long wrongReplies;
+        DiskWriteClient.LineCounts diskLineCounts;
+        try (var testbed = LockstepTestbed.start("COMPONENT", plan.progress())) {
+            var writer = new DiskWriteClient(testbed.guestAddress());
+            try (writer;
+                    var client = new SteadyClient(testbed.guestAddress())) {
+                for (int run = 1; run <= plan.runs(); run++) {
+                    awaitMirror(testbed);
+                    var server = scenario.onPrimary ? testbed.primary() : testbed.vmJson().path("secondary").asText();
+                    client.resetLongestWait();
+                    writer.resetMaxLatency();
+                    testbed.lab().fail(server, scenario.fault);
+                    LockstepTestbed.await(
+                            "the VM to stop using the degraded server",
+                            () -> hasLeftServer(testbed, server));
+                    writeLatencies.add(writer.maxLatencyMillis());
+                    replyLatencies.add(client.awaitSettledStats().longestWait().toNanos() / 1e6);
+                    plan.progress()
+                            .report(
+                                    "run %d of %d: %s on %s: slowest write %.0f ms, slowest reply %.0f ms"
+                                            .formatted(
+                                                    run,
+                                                    plan.runs(),
+                                                    scenario.fault,
+                                                    server,
+                                                    writeLatencies.getLast(),
+                                                    replyLatencies.getLast()));
+                    testbed.lab().repair(server, ComponentFault.Component.values());
+                    // A new process trusts at once what is well again.
+                    testbed.lab().crash(server);
+                    testbed.lab().awaitReady(LockstepTestbed.TIMEOUT);
+                }
+                var statistics = client.stats();
+                if (statistics.failure().isPresent() || writer.failure().isPresent()) {
+                    throw new LabException(
+                            "a client lost its connection: " + statistics + writer.failure());
+                }
+                wrongReplies = statistics.wrongReplies();
+            }
+            testbed.restartGuest();
+            diskLineCounts = writer.verify();
+        }
+        return List.of(
+                Metric.of(scenario.description + " -> longest write", "ms", writeLatencies, scenario.targetMillis),
+                Metric.of("... longest wait on a connection held open", "ms", replyLatencies),
+                Metric.of(
+                        "... replies wrong, lost or twice", "replies", List.of((double) wrongReplies), 0),
+                Metric.of(
+                        "... acknowledged lines lost or there twice, of " + diskLineCounts.acknowledged(),
+                        "lines",
+                        List.of((double) (diskLineCounts.lost() + diskLineCounts.duplicated())),
+                        0));
+    }
+
+    /** Compares writes to the disks of two VMs in one lab, one after the other. */
+    static List<Metric> measureMirroringOverhead(Benchmark.Plan plan) {
+        try (var testbed = LockstepTestbed.start("COMPONENT", plan.progress())) {
+            awaitMirror(testbed);
+            var mirroredLatencies = measureWrites(testbed.guestAddress());
+            var unmirroredVm =
+                    TestVm.of("plain")
+                            .withDisk(TestVm.Disk.EPHEMERAL)
+                            .withBootTimeout(LockstepTestbed.TIMEOUT);
+            var unmirroredLatencies = measureWrites(testbed.lab().createVm(unmirroredVm).address());
+            return List.of(
+                    Metric.of("a line written to a mirrored disk", "ms", mirroredLatencies),
+                    Metric.of("... to an ephemeral one", "ms", unmirroredLatencies),
+                    Metric.of(
+                            "... the one : the other",
+                            "times",
+                            List.of(Metric.median(mirroredLatencies) / Metric.median(unmirroredLatencies))));
+        }
+    }
+
+    private static List<Double> measureWrites(String address) {
+        try (var writer = new DiskWriteClient(address)) {
+            LockstepTestbed.await("lines", () -> writer.latenciesMillis().size() >= WRITE_COUNT);
+            return writer.latenciesMillis();
+        }
+    }
+
+    private static void awaitMirror(LockstepTestbed testbed) {
+        LockstepTestbed.await(
+                "the disk to be mirrored",
+                () ->
+                        testbed.vmJson().path("state").asText().equals("Running")
+                                && testbed.vmJson().path("secondary").isTextual());
+    }
+
+    private static boolean hasLeftServer(LockstepTestbed testbed, String server) {
+        var vm = testbed.vmJson();
+        return !vm.path("primary").asText().equals(server)
+                && !vm.path("secondary").asText().equals(server);
+    }
+}

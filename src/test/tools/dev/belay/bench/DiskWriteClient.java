@@ -1,0 +1,229 @@
+package dev.belay.bench;
+
+import dev.belay.lab.LabException;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.time.Duration;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * Somebody who writes lines to the disk of a guest through everything that happens, on one
+ * connection, each once the one before it was acknowledged; nobody else writes there. The guest
+ * acknowledges with the line's number in its file: whatever is missing or there twice shifts the
+ * numbers of all that follow. What the last ones became is asked when the guest has read its disk
+ * anew.
+ */
+final class DiskWriteClient implements AutoCloseable {
+    private static final int PORT = 8;
+    private static final int TIMEOUT_MILLIS = 60_000;
+    private static final Duration WRITE_INTERVAL = Duration.ofMillis(50);
+    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(5);
+
+    /** What became of acknowledged lines. */
+    record LineCounts(long acknowledged, long lost, long duplicated) {
+        static final LineCounts NONE = new LineCounts(0, 0, 0);
+
+        LineCounts plus(LineCounts other) {
+            return new LineCounts(
+                    acknowledged + other.acknowledged,
+                    lost + other.lost,
+                    duplicated + other.duplicated);
+        }
+    }
+
+    private final String address;
+    private final Socket socket;
+    private final Thread thread;
+    private final Ledger ledger = new Ledger();
+    private final AtomicLong maxLatencyNanos = new AtomicLong();
+
+    /** How long each line took, in ms. */
+    private final List<Double> latenciesMillis = new CopyOnWriteArrayList<>();
+
+    private volatile boolean closed;
+    private volatile Optional<String> failure = Optional.empty();
+
+    DiskWriteClient(String address) {
+        this.address = address;
+        socket = connect(address);
+        thread = Thread.ofPlatform().daemon().name("disk lines").start(this::run);
+    }
+
+    private static Socket connect(String address) {
+        var socket = new Socket();
+        try {
+            socket.connect(new InetSocketAddress(address, PORT), TIMEOUT_MILLIS);
+            socket.setSoTimeout(TIMEOUT_MILLIS);
+            socket.setTcpNoDelay(true);
+            return socket;
+        } catch (IOException e) {
+            throw new LabException(
+                    "cannot connect to the guest's disk service at " + address + ": " + e, e);
+        }
+    }
+
+    private void run() {
+        try {
+            while (!closed) {
+                var line = ledger.nextLine();
+                var sentAt = System.nanoTime();
+                ledger.acknowledge(line, Long.parseLong(send(socket, line)));
+                var latencyNanos = System.nanoTime() - sentAt;
+                maxLatencyNanos.accumulateAndGet(latencyNanos, Math::max);
+                latenciesMillis.add(latencyNanos / 1e6);
+                Thread.sleep(WRITE_INTERVAL);
+            }
+        } catch (IOException | InterruptedException | NumberFormatException e) {
+            failure = closed ? Optional.empty() : Optional.of(e.toString());
+        }
+    }
+
+    private static String send(Socket socket, String line) throws IOException {
+        socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
+        // There is never more than one answer under way.
+        var in =
+                new BufferedReader(
+                        new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII));
+        var reply = in.readLine();
+        if (reply == null) {
+            throw new IOException("the guest closed the connection");
+        }
+        return reply;
+    }
+
+    /** Ends the writing of lines. */
+    @Override
+    public void close() {
+        closed = true;
+        try {
+            var _ = thread.join(CLOSE_TIMEOUT);
+            socket.close();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } catch (IOException e) {
+            throw new LabException("cannot close the connection to the guest's disk service", e);
+        }
+    }
+
+    /** The longest that a line took since {@link #resetMaxLatency}, in ms. */
+    double maxLatencyMillis() {
+        return maxLatencyNanos.get() / 1e6;
+    }
+
+    List<Double> latenciesMillis() {
+        return List.copyOf(latenciesMillis);
+    }
+
+    void resetMaxLatency() {
+        maxLatencyNanos.set(0);
+    }
+
+    /** Why no more lines are written; empty: they are. */
+    Optional<String> failure() {
+        return failure;
+    }
+
+    long acknowledged() {
+        return ledger.lineCounts().acknowledged();
+    }
+
+    /**
+     * Compares the acknowledged lines with those in the guest's file, which it has read from its
+     * disk.
+     *
+     * @throws LabException if the guest does not say what it has
+     */
+    LineCounts verify() {
+        try (var connection = connect(address)) {
+            var fields = send(connection, "?").split(" ", 2);
+            return ledger.compare(Long.parseLong(fields[0]), fields[1]);
+        } catch (IOException | NumberFormatException e) {
+            throw new LabException("cannot query the guest's disk contents: " + e, e);
+        }
+    }
+
+    /**
+     * Keeps account of what was written, what the guest said of it, and what must be in the file.
+     */
+    static final class Ledger {
+        private final MessageDigest fileDigest = sha256();
+        private String pendingLine = "";
+        private long linesInFile;
+        private LineCounts lineCounts = LineCounts.NONE;
+
+        synchronized String nextLine() {
+            pendingLine = "line " + (lineCounts.acknowledged() + 1);
+            return pendingLine;
+        }
+
+        synchronized void acknowledge(String line, long lineNumber) {
+            var lineCountError = lineNumber - (linesInFile + 1);
+            addToCounts(1, lineCountError);
+            linesInFile = lineNumber;
+            fileDigest.update(toBytes(line));
+            pendingLine = "";
+        }
+
+        private void addToCounts(long acknowledged, long lineCountError) {
+            lineCounts =
+                    lineCounts.plus(
+                            new LineCounts(acknowledged, Math.max(0, -lineCountError), Math.max(0, lineCountError)));
+        }
+
+        synchronized LineCounts lineCounts() {
+            return lineCounts;
+        }
+
+        /**
+         * Compares with what is in the file. A line that was not acknowledged may be there or not.
+         */
+        synchronized LineCounts compare(long lineCount, String checksum) {
+            var wasIntact = lineCounts.lost() + lineCounts.duplicated() == 0;
+            var includesPendingLine = !pendingLine.isEmpty() && lineCount == linesInFile + 1;
+            addToCounts(0, includesPendingLine ? 0 : lineCount - linesInFile);
+            if (wasIntact && lineCounts.lost() + lineCounts.duplicated() == 0 && !matchesChecksum(checksum, includesPendingLine)) {
+                // There are as many lines as there should be, but others.
+                addToCounts(0, -1);
+            }
+            return lineCounts;
+        }
+
+        private boolean matchesChecksum(String checksum, boolean includesPendingLine) {
+            var expected = copy(fileDigest);
+            if (includesPendingLine) {
+                expected.update(toBytes(pendingLine));
+            }
+            return HexFormat.of().formatHex(expected.digest()).equals(checksum);
+        }
+
+        private static byte[] toBytes(String line) {
+            return (line + "\n").getBytes(StandardCharsets.US_ASCII);
+        }
+
+        private static MessageDigest copy(MessageDigest digest) {
+            try {
+                return (MessageDigest) digest.clone();
+            } catch (CloneNotSupportedException e) {
+                throw new IllegalStateException(e);
+            }
+        }
+
+        private static MessageDigest sha256() {
+            try {
+                return MessageDigest.getInstance("SHA-256");
+            } catch (NoSuchAlgorithmException e) {
+                throw new IllegalStateException(e);
+            }
+        }
+    }
+}

@@ -1,0 +1,135 @@
+package dev.belay.bench;
+
+import dev.belay.bench.GuestLoadGenerator.Output;
+import dev.belay.lab.LabException;
+import dev.belay.lab.LabOptions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * What encryption between the nodes costs: the same VM in one lab, whose nodes first speak readably
+ * and then through the tunnel.
+ */
+final class EncryptionCost {
+    private static final String ENCRYPTION_PATH = "/api/v1/cluster/encryption";
+    private static final Duration SETTLE_TIME = Duration.ofSeconds(3);
+    private static final double NANOS_PER_MILLI = 1e6;
+
+    private final LockstepTestbed testbed;
+    private final Duration duration;
+    private final LabOptions.ProgressListener progress;
+
+    /**
+     * What was measured of one way to speak, in ms each.
+     *
+     * @param writeLatencies to a mirrored disk, each until the guest has acknowledged it
+     * @param checkpointPauses of the guest for a checkpoint, on average
+     * @param failoverStalls the longest that a client waited when the power of the VM's first server was cut
+     */
+    private record Costs(List<Double> writeLatencies, List<Double> checkpointPauses, List<Double> failoverStalls) {}
+
+    private EncryptionCost(LockstepTestbed testbed, Duration duration, LabOptions.ProgressListener progress) {
+        this.testbed = testbed;
+        this.duration = duration;
+        this.progress = progress;
+    }
+
+    static List<Metric> measure(int runs, Duration duration, LabOptions.ProgressListener progress) {
+        try (var testbed = LockstepTestbed.start("RESTART", progress)) {
+            var benchmark = new EncryptionCost(testbed, duration, progress);
+            var plaintext = benchmark.measurePhase("unencrypted", runs);
+            progress.report("encrypting");
+            testbed.lab().post(ENCRYPTION_PATH);
+            LockstepTestbed.await(
+                    "all nodes to enable encryption",
+                    () ->
+                            testbed.lab()
+                                    .get(ENCRYPTION_PATH)
+                                    .filter(state -> state.path("closed").asBoolean())
+                                    .isPresent());
+            var encrypted = benchmark.measurePhase("encrypted", runs);
+            return List.of(
+                    Metric.of("a mirrored write, readable", "ms", plaintext.writeLatencies()),
+                    Metric.of("... encrypted", "ms", encrypted.writeLatencies()),
+                    Metric.of("pause for a checkpoint, readable", "ms", plaintext.checkpointPauses()),
+                    Metric.of("... encrypted", "ms", encrypted.checkpointPauses()),
+                    Metric.of("longest wait at a power cut, readable", "ms", plaintext.failoverStalls()),
+                    Metric.of("... encrypted", "ms", encrypted.failoverStalls()));
+        }
+    }
+
+    /** Each two figures that belong together, and the second as a multiple of the first. */
+    static String table(List<Metric> metrics) {
+        var text = new StringBuilder("unencrypted : encrypted (ratio)");
+        for (int i = 0; i + 1 < metrics.size(); i += 2) {
+            text.append(
+                    "\n%-24s  %s ms"
+                            .formatted(
+                                    metrics.get(i).description().replace(", readable", ""),
+                                    LockstepCostReport.formatComparison(
+                                            metrics.get(i).median(), metrics.get(i + 1).median())));
+        }
+        return text.toString();
+    }
+
+    private Costs measurePhase(String label, int runs) {
+        var costs = new Costs(new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
+        for (int run = 0; run < runs; run++) {
+            awaitMirror();
+            progress.report(label + ": writes");
+            costs.writeLatencies().addAll(measureWrites());
+            testbed.enterLockstep();
+            RestartTestbed.sleep(SETTLE_TIME);
+            progress.report(label + ": checkpoints");
+            var initialTotals = CheckpointTotals.read(testbed);
+            GuestLoadGenerator.measureLatencies(testbed.guestAddress(), Output.DIVERGING, duration);
+            costs.checkpointPauses().add(CheckpointTotals.since(initialTotals, testbed).averagePauseMillis());
+            progress.report(label + ": power cut");
+            costs.failoverStalls().add(measureFailoverStall());
+            testbed.leaveLockstep();
+        }
+        return costs;
+    }
+
+    private void awaitMirror() {
+        LockstepTestbed.await("the disk to be mirrored", () -> testbed.vmJson().path("secondary").isTextual());
+        RestartTestbed.sleep(SETTLE_TIME);
+    }
+
+    private List<Double> measureWrites() {
+        try (var writer = new DiskWriteClient(testbed.guestAddress())) {
+            RestartTestbed.sleep(duration);
+            writer.failure()
+                    .ifPresent(reason -> {
+                        throw new LabException(
+                                "the guest's disk service is not responding: " + reason);
+                    });
+            return writer.latenciesMillis();
+        }
+    }
+
+    private double measureFailoverStall() {
+        var oldPrimary = testbed.primary();
+        try (var writer = new DiskWriteClient(testbed.guestAddress())) {
+            RestartTestbed.sleep(SETTLE_TIME);
+            writer.resetMaxLatency();
+            var killedAt = System.nanoTime();
+            testbed.lab().kill(oldPrimary);
+            LockstepTestbed.await("the other server to take over", () -> !testbed.primary().equals(oldPrimary));
+            RestartTestbed.sleep(SETTLE_TIME);
+            writer.failure()
+                    .ifPresent(reason -> {
+                        throw new LabException(
+                                "%.0f ms after the power cut, the client lost its connection: %s"
+                                        .formatted(
+                                                (System.nanoTime() - killedAt) / NANOS_PER_MILLI, reason));
+                    });
+            return writer.maxLatencyMillis();
+        } finally {
+            testbed.lab().start(oldPrimary);
+            testbed.lab().awaitReady(LockstepTestbed.TIMEOUT);
+            testbed.awaitLockstep();
+        }
+    }
+}

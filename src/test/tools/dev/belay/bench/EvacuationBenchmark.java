@@ -1,0 +1,70 @@
+package dev.belay.bench;
+
+import dev.belay.lab.LabException;
+import dev.belay.lab.SteadyClient;
+import dev.belay.lab.TestVm;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Stream;
+
+/** What a client of a VM at level RESTART notices when its server is emptied for maintenance. */
+final class EvacuationBenchmark {
+    private EvacuationBenchmark() {}
+
+    static List<Metric> measure(Benchmark.Plan plan) {
+        return Stream.of(TestVm.Disk.SHARED, TestVm.Disk.MIRRORED)
+                .flatMap(disk -> measure(disk, plan).stream())
+                .toList();
+    }
+
+    private static List<Metric> measure(TestVm.Disk disk, Benchmark.Plan plan) {
+        var evacuationTimes = new ArrayList<Double>();
+        var longestWaits = new ArrayList<Double>();
+        long wrongReplies;
+        try (var testbed = LockstepTestbed.start("RESTART", disk, plan.progress());
+                var client = new SteadyClient(testbed.guestAddress())) {
+            for (int run = 1; run <= plan.runs(); run++) {
+                LockstepTestbed.await(
+                        "the VM to be protected",
+                        () -> testbed.vmJson().path("protection").asText().equals("PROTECTED"));
+                var server = testbed.primary();
+                client.resetLongestWait();
+                var startNanos = System.nanoTime();
+                testbed.lab().post("/api/v1/servers/" + server + "/maintenance");
+                LockstepTestbed.await(
+                        server + " to be evacuated",
+                        () ->
+                                testbed.lab()
+                                        .get("/api/v1/servers/" + server)
+                                        .orElseThrow()
+                                        .path("maintenance")
+                                        .path("empty")
+                                        .asBoolean());
+                evacuationTimes.add((System.nanoTime() - startNanos) / 1e6);
+                longestWaits.add(client.awaitSettledStats().longestWait().toNanos() / 1e6);
+                testbed.lab().post("/api/v1/servers/" + server + "/activate");
+                plan.progress()
+                        .report(
+                                "run %d of %d: %s evacuated after %.0f ms, longest wait %.0f ms"
+                                        .formatted(
+                                                run,
+                                                plan.runs(),
+                                                server,
+                                                evacuationTimes.getLast(),
+                                                longestWaits.getLast()));
+            }
+            var statistics = client.stats();
+            if (statistics.failure().isPresent()) {
+                throw new LabException("the client lost its connection: " + statistics);
+            }
+            wrongReplies = statistics.wrongReplies();
+        }
+        var description = "maintenance, disk " + disk.name().toLowerCase(Locale.ROOT);
+        return List.of(
+                Metric.of(description + " -> the server is empty", "ms", evacuationTimes),
+                Metric.of("... longest wait on a connection held open", "ms", longestWaits),
+                Metric.of(
+                        "... replies wrong, lost or twice", "replies", List.of((double) wrongReplies), 0));
+    }
+}

@@ -1,0 +1,152 @@
+package dev.belay.bench;
+
+import dev.belay.lab.LabException;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * Clients of the test guest. Each holds its connection, sends a line, and waits for the answer, so
+ * one that is kept waiting asks less often.
+ */
+final class GuestLoadGenerator {
+    private static final int TIMEOUT_MILLIS = 30_000;
+    private static final Duration WARM_UP = Duration.ofMillis(300);
+    private static final Duration THINK_TIME = Duration.ofMillis(10);
+    private static final int CLIENT_COUNT = 8;
+
+    private GuestLoadGenerator() {}
+
+    /** What the guest is asked for. */
+    enum Output {
+        /**
+         * The guest answers with the line and its number on the connection: both copies say the
+         * same.
+         */
+        IDENTICAL(7),
+        /** The guest answers among others how long it is up, to 10 ms: each copy says its own. */
+        DIVERGING(9);
+
+        private final int port;
+
+        Output(int port) {
+            this.port = port;
+        }
+    }
+
+    private static final class Connection implements AutoCloseable {
+        private final Socket socket = new Socket();
+        private final BufferedReader in;
+        private final Output output;
+        private long requestCount;
+
+        Connection(String address, Output output) throws IOException {
+            this.output = output;
+            socket.connect(new InetSocketAddress(address, output.port), TIMEOUT_MILLIS);
+            socket.setSoTimeout(TIMEOUT_MILLIS);
+            socket.setTcpNoDelay(true);
+            in =
+                    new BufferedReader(
+                            new InputStreamReader(
+                                    socket.getInputStream(), StandardCharsets.US_ASCII));
+            if (output == Output.DIVERGING) {
+                var _ = in.readLine(); // The guest greets whoever connects.
+            }
+        }
+
+        /** Asks once, and returns how long the answer took, in ns. */
+        long roundTripNanos() throws IOException {
+            var line = "line " + ++requestCount;
+            var startNanos = System.nanoTime();
+            socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
+            var reply = in.readLine();
+            var elapsed = System.nanoTime() - startNanos;
+            var isExpected =
+                    reply != null
+                            && (output == Output.DIVERGING
+                                    ? reply.split(" ").length == 3
+                                    : reply.equals(requestCount + " " + line));
+            if (!isExpected) {
+                throw new IOException("'" + line + "' got the unexpected reply '" + reply + "'");
+            }
+            return elapsed;
+        }
+
+        @Override
+        public void close() throws IOException {
+            socket.close();
+        }
+    }
+
+    /**
+     * How long each answer takes, in ms, for one client that asks again 10 ms after the last one.
+     */
+    static List<Double> measureLatencies(String address, Output output, Duration duration) {
+        var latencies = new ArrayList<Double>();
+        try (var connection = new Connection(address, output)) {
+            var warmUpEndNanos = System.nanoTime() + WARM_UP.toNanos();
+            var endNanos = warmUpEndNanos + duration.toNanos();
+            while (System.nanoTime() < endNanos) {
+                var sentAt = System.nanoTime();
+                var nanos = connection.roundTripNanos();
+                if (sentAt >= warmUpEndNanos) {
+                    latencies.add(nanos / 1e6);
+                }
+                RestartTestbed.sleep(THINK_TIME);
+            }
+        } catch (IOException e) {
+            throw requestFailure(output, e);
+        }
+        return latencies;
+    }
+
+    /** How many answers a second eight clients get together that ask again at once. */
+    static double measureRepliesPerSecond(String address, Output output, Duration duration) {
+        var replies = new AtomicLong();
+        var endNanos = System.nanoTime() + WARM_UP.plus(duration).toNanos();
+        var clients = new ArrayList<Future<?>>();
+        try (var executor = Executors.newVirtualThreadPerTaskExecutor()) {
+            for (int i = 0; i < CLIENT_COUNT; i++) {
+                clients.add(
+                        executor.submit(() -> {
+                            try (var connection = new Connection(address, output)) {
+                                while (System.nanoTime() < endNanos) {
+                                    connection.roundTripNanos();
+                                    replies.incrementAndGet();
+                                }
+                                return true;
+                            }
+                        }));
+            }
+            RestartTestbed.sleep(WARM_UP);
+            var startNanos = System.nanoTime();
+            var repliesDuringWarmUp = replies.get();
+            RestartTestbed.sleep(Duration.ofNanos(Math.max(0, endNanos - System.nanoTime())));
+            var rate = (replies.get() - repliesDuringWarmUp) * 1e9 / (System.nanoTime() - startNanos);
+            for (var client : clients) {
+                client.get();
+            }
+            return rate;
+        } catch (ExecutionException e) {
+            throw requestFailure(output, e.getCause() == null ? e : e.getCause());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new LabException("interrupted", e);
+        }
+    }
+
+    private static LabException requestFailure(Output output, Throwable cause) {
+        return new LabException(
+                "a request to the guest failed on port " + output.port + ": " + cause);
+    }
+}

@@ -1,0 +1,169 @@
+package dev.belay.bench;
+
+import dev.belay.lab.Lab;
+import dev.belay.lab.LabException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+
+/** What happens when nothing fails: at rest, under load, at the start. */
+final class HealthyClusterBenchmark {
+    private static final Duration SAMPLE_DURATION = Duration.ofSeconds(60);
+    private static final Duration SETTLE_TIME = Duration.ofSeconds(15);
+    private static final double TICKS_PER_SECOND = 100;
+    private static final int BUSY_LOOP_COUNT = 2;
+    private static final Duration REPORT_INTERVAL = Duration.ofSeconds(30);
+
+    private HealthyClusterBenchmark() {}
+
+    static List<Metric> measureIdle(Benchmark.Plan plan) {
+        var memoryMib = new ArrayList<Double>();
+        var cpuPercent = new ArrayList<Double>();
+        try (var testbed = RestartTestbed.start(RestartTestbed.options(), plan.progress())) {
+            testbed.createVm();
+            testbed.awaitStable();
+            RestartTestbed.sleep(SETTLE_TIME);
+            var jvmPids = jvmPids(testbed.lab());
+            var initialCpuSeconds = jvmPids.stream().map(HealthyClusterBenchmark::cpuSeconds).toList();
+            plan.progress().report("measuring idle nodes for " + SAMPLE_DURATION.toSeconds() + " s");
+            var startNanos = System.nanoTime();
+            RestartTestbed.sleep(SAMPLE_DURATION);
+            var seconds = (System.nanoTime() - startNanos) / 1e9;
+            for (int i = 0; i < jvmPids.size(); i++) {
+                cpuPercent.add(100 * (cpuSeconds(jvmPids.get(i)) - initialCpuSeconds.get(i)) / seconds);
+                memoryMib.add(residentMib(jvmPids.get(i)));
+            }
+        }
+        return List.of(
+                Metric.of("a node at rest: memory (RSS), one value a node", "MiB", memoryMib, 200),
+                Metric.of("a node at rest: share of a core, one value a node", "%", cpuPercent, 2));
+    }
+
+    private static List<Long> jvmPids(Lab lab) {
+        return lab.status().nodes().stream().map(node -> node.jvmPid().orElseThrow()).toList();
+    }
+
+    private static double cpuSeconds(long pid) {
+        var stat = read("/proc/" + pid + "/stat");
+        // The program's name, in brackets, may hold blanks; user time is field 14, system time 15.
+        var fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
+        return (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) / TICKS_PER_SECOND;
+    }
+
+    static double residentMib(long pid) {
+        return read("/proc/" + pid + "/status")
+                        .lines()
+                        .filter(line -> line.startsWith("VmRSS:"))
+                        .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")))
+                        .findFirst()
+                        .orElseThrow()
+                / 1024.0;
+    }
+
+    private static String read(String file) {
+        try {
+            return Files.readString(Path.of(file));
+        } catch (IOException e) {
+            throw new LabException("cannot read " + file + ": " + e.getMessage(), e);
+        }
+    }
+
+    /** Keeps the cores busy for a while, in which no server may be taken for dead. */
+    static List<Metric> measureUnderLoad(Benchmark.Plan plan) {
+        try (var testbed = RestartTestbed.start(RestartTestbed.options(), plan.progress())) {
+            testbed.createVm();
+            testbed.awaitStable();
+            var qemu = testbed.qemu();
+            var fromOffset = nextEventOffset(testbed.lab());
+            var busyLoops = new ArrayList<Process>();
+            try {
+                for (int i = 0; i < BUSY_LOOP_COUNT; i++) {
+                    busyLoops.add(startBusyLoop(plan.loadDuration()));
+                }
+                var deadline = System.nanoTime() + plan.loadDuration().toNanos();
+                while (System.nanoTime() < deadline) {
+                    RestartTestbed.sleep(REPORT_INTERVAL);
+                    plan.progress()
+                            .report(
+                                    "%d cores are busy; fenced so far: %d"
+                                            .formatted(BUSY_LOOP_COUNT, countFencings(testbed.lab(), fromOffset)));
+                }
+            } finally {
+                busyLoops.forEach(Process::destroyForcibly);
+            }
+            testbed.awaitStable();
+            return List.of(
+                    Metric.of(
+                            "servers fenced while %d cores were busy for %d min"
+                                    .formatted(BUSY_LOOP_COUNT, plan.loadDuration().toMinutes()),
+                            "servers",
+                            List.of((double) countFencings(testbed.lab(), fromOffset)),
+                            0),
+                    Metric.of(
+                            "... VMs disturbed meanwhile",
+                            "VMs",
+                            List.of(testbed.qemu().equals(qemu) ? 0.0 : 1.0),
+                            0));
+        }
+    }
+
+    /**
+     * Begins a busy loop in a session of its own. It ends by itself even if nobody is left to end
+     * it.
+     */
+    private static Process startBusyLoop(Duration duration) {
+        try {
+            return new ProcessBuilder(
+                            "setsid",
+                            "bash",
+                            "-c",
+                            "end=$((SECONDS + $0)); while [ $SECONDS -lt $end ]; do :; done",
+                            Long.toString(duration.toSeconds() + REPORT_INTERVAL.toSeconds()))
+                    .start();
+        } catch (IOException e) {
+            throw new LabException("cannot generate CPU load: " + e.getMessage(), e);
+        }
+    }
+
+    private static long nextEventOffset(Lab lab) {
+        long nextOffset = 1;
+        while (true) {
+            var page = lab.get("/api/v1/events?max=1000&from=" + nextOffset).orElseThrow();
+            if (page.path("events").isEmpty()) {
+                return nextOffset;
+            }
+            nextOffset = page.path("next").asLong();
+        }
+    }
+
+    private static int countFencings(Lab lab, long fromOffset) {
+        var count = 0;
+        long nextOffset = fromOffset;
+        while (true) {
+            var page = lab.get("/api/v1/events?max=1000&from=" + nextOffset).orElseThrow();
+            if (page.path("events").isEmpty()) {
+                return count;
+            }
+            for (var event : page.path("events")) {
+                var type = event.path("event").path("type").asText();
+                count += type.equals("ServerFenced") ? 1 : 0;
+            }
+            nextOffset = page.path("next").asLong();
+        }
+    }
+
+    static List<Metric> measureStartup(Benchmark.Plan plan) {
+        var startupMillis = new ArrayList<Double>();
+        for (int run = 1; run <= plan.runs(); run++) {
+            var startNanos = System.nanoTime();
+            try (var _ = Lab.up(RestartTestbed.options())) {
+                startupMillis.add((System.nanoTime() - startNanos) / 1e6);
+            }
+            plan.progress().report("lab up: %.0f ms".formatted(startupMillis.getLast()));
+        }
+        return List.of(Metric.of("lab up: three nodes joined, journal ready", "ms", startupMillis, 8000));
+    }
+}

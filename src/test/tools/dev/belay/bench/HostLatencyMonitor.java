@@ -1,0 +1,123 @@
+package dev.belay.bench;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+
+/**
+ * Measures what the machine makes everybody wait for who runs on it: again and again a thread
+ * sleeps for a moment and makes a small write durable.
+ */
+final class HostLatencyMonitor implements AutoCloseable {
+    /** What is promised holds on a disk whose usual fsync is no longer ... */
+    private static final Duration MAX_MEDIAN_FSYNC = Duration.ofMillis(20);
+
+    /** ... and as long as nobody has to wait for a processor or the disk for that long. */
+    private static final Duration MAX_WAIT = Duration.ofMillis(500);
+
+    private static final Duration SAMPLE_INTERVAL = Duration.ofMillis(20);
+    private static final int WRITE_BYTES = 512;
+
+    /**
+     * One look.
+     *
+     * @param endNanos System.nanoTime() at the end
+     * @param oversleepNanos nanoseconds that the thread slept too long
+     * @param fsyncNanos nanoseconds that the write took
+     */
+    private record Sample(long endNanos, long oversleepNanos, long fsyncNanos) {}
+
+    /**
+     * What everybody had to wait for in a span of time.
+     *
+     * @param fsync the median of a small write
+     * @param longestWait the longest wait for a processor or the disk
+     */
+    record Latency(Duration fsync, Duration longestWait) {
+        boolean isWithinLimits() {
+            return fsync.compareTo(MAX_MEDIAN_FSYNC) <= 0 && longestWait.compareTo(MAX_WAIT) <= 0;
+        }
+    }
+
+    private final List<Sample> samples = new CopyOnWriteArrayList<>();
+    private final FileChannel file;
+    private final Thread sampler;
+    private volatile boolean isClosed;
+    private volatile Optional<IOException> failure = Optional.empty();
+
+    /**
+     * @param directory on the disk that counts
+     */
+    HostLatencyMonitor(Path directory) throws IOException {
+        file =
+                FileChannel.open(
+                        directory.resolve("machine-waits"),
+                        StandardOpenOption.CREATE,
+                        StandardOpenOption.WRITE);
+        sampler = Thread.ofPlatform().name("machine-waits").daemon().start(this::sampleUntilClosed);
+    }
+
+    private void sampleUntilClosed() {
+        var bytes = ByteBuffer.allocateDirect(WRITE_BYTES);
+        while (!isClosed) {
+            try {
+                long sleepStart = System.nanoTime();
+                Thread.sleep(SAMPLE_INTERVAL);
+                long sleepEnd = System.nanoTime();
+                file.write(bytes.rewind(), 0);
+                file.force(true);
+                long fsyncEnd = System.nanoTime();
+                samples.add(new Sample(fsyncEnd, sleepEnd - sleepStart - SAMPLE_INTERVAL.toNanos(), fsyncEnd - sleepEnd));
+            } catch (InterruptedException e) {
+                return;
+            } catch (IOException e) {
+                failure = Optional.of(e);
+                return;
+            }
+        }
+    }
+
+    /**
+     * The waits between two times of System.nanoTime(). A look that is under way at the end does
+     * not count.
+     */
+    Latency latencyBetween(long startNanos, long endNanos) {
+        failure.ifPresent(cause -> {
+            throw new UncheckedIOException(cause);
+        });
+        var samplesInPeriod =
+                samples.stream()
+                        .filter(sample -> sample.endNanos() > startNanos && sample.endNanos() - sample.fsyncNanos() < endNanos)
+                        .toList();
+        if (samplesInPeriod.isEmpty()) {
+            // Not even a look came to its end.
+            var wholePeriod = Duration.ofNanos(endNanos - startNanos);
+            return new Latency(wholePeriod, wholePeriod);
+        }
+        var fsyncs = samplesInPeriod.stream().map(Sample::fsyncNanos).sorted().toList();
+        long longestWaitNanos =
+                samplesInPeriod.stream()
+                        .mapToLong(sample -> Math.max(sample.oversleepNanos(), sample.fsyncNanos()))
+                        .max()
+                        .orElseThrow();
+        return new Latency(Duration.ofNanos(fsyncs.get(fsyncs.size() / 2)), Duration.ofNanos(longestWaitNanos));
+    }
+
+    @Override
+    public void close() throws IOException {
+        isClosed = true;
+        try {
+            sampler.join();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        file.close();
+    }
+}

@@ -1,0 +1,82 @@
+package dev.belay.bench;
+
+import dev.belay.lab.Lab;
+import dev.belay.lab.LabException;
+import dev.belay.lab.LabOptions;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import java.util.Random;
+
+/** The time to the first mirror of a dense disk, and of one that alternates data and holes. */
+record InitialSyncTime(double denseSeconds, double holesSeconds) {
+    private static final int HOLE_COUNT = 200_000;
+    private static final int BLOCK_BYTES = 4096;
+    private static final long DISK_BYTES = 2L * HOLE_COUNT * BLOCK_BYTES;
+
+    /** A single large flush would make the lab's disk look hung. */
+    private static final long FLUSH_INTERVAL_BYTES = 16 << 20;
+
+    static InitialSyncTime measure(LabOptions.ProgressListener progress) throws IOException {
+        progress.report("starting a lab");
+        try (var lab = Lab.up(RestartTestbed.options())) {
+            progress.report("mirroring a dense disk");
+            double denseSeconds = measureSyncSeconds(lab, "dense", BLOCK_BYTES);
+            progress.report("mirroring a disk with %d holes".formatted(HOLE_COUNT));
+            return new InitialSyncTime(denseSeconds, measureSyncSeconds(lab, "holes", 2 * BLOCK_BYTES));
+        }
+    }
+
+    private static double measureSyncSeconds(Lab lab, String vm, int strideBytes) throws IOException {
+        var vms = new IdleVms(lab);
+        var primary = lab.servers().getFirst();
+        var mirror = lab.servers().getLast();
+        lab.post("/api/v1/servers/%s/maintenance".formatted(mirror));
+        vms.create(vm, Math.ceilDiv(DISK_BYTES, 1 << 20));
+        vms.awaitUnmirroredOn(primary, 1);
+        fill(vms.diskFile(primary, vm), strideBytes);
+
+        long startNanos = System.nanoTime();
+        lab.post("/api/v1/servers/%s/activate".formatted(mirror));
+        vms.awaitProtected(1);
+        double seconds = (System.nanoTime() - startNanos) / 1e9;
+
+        if (Files.mismatch(vms.diskFile(primary, vm), vms.diskFile(mirror, vm)) >= 0) {
+            throw new LabException("the mirror of %s differs".formatted(vm));
+        }
+        lab.delete("/api/v1/vms/%s?force=true".formatted(vm));
+        LockstepTestbed.await("the VM to be deleted", () -> lab.get("/api/v1/vms/" + vm).isEmpty());
+        return seconds;
+    }
+
+    /** Writes the file directly, because a copy from an image would fill the holes. */
+    private static void fill(Path disk, int strideBytes) throws IOException {
+        var block = new byte[BLOCK_BYTES];
+        new Random(1).nextBytes(block);
+        try (var file = FileChannel.open(disk, StandardOpenOption.WRITE)) {
+            for (long offset = 0; offset < DISK_BYTES; offset += strideBytes) {
+                file.write(ByteBuffer.wrap(block), offset);
+                if (offset % FLUSH_INTERVAL_BYTES == 0) {
+                    file.force(false);
+                }
+            }
+            file.force(true);
+        }
+    }
+
+    String table() {
+        return ColumnFormatter.formatTable(
+                1,
+                List.of("FIRST MIRROR", "DENSE, S", HOLE_COUNT + " HOLES, S", "RATIO"),
+                List.of(
+                        List.of(
+                                "1.6 GB",
+                                ColumnFormatter.formatNumber(denseSeconds),
+                                ColumnFormatter.formatNumber(holesSeconds),
+                                ColumnFormatter.formatNumber(holesSeconds / denseSeconds))));
+    }
+}

@@ -1,0 +1,328 @@
+package dev.belay.bench;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.lab.Lab;
+import dev.belay.lab.LabException;
+import dev.belay.lab.SteadyClient;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.OptionalDouble;
+import java.util.function.Function;
+
+/**
+ * What clients notice when one of the two servers of a VM at level SYSTEM is lost. A run that fails
+ * is told, and the next one begins in a new lab; what the others measured stays.
+ */
+final class LockstepFailoverBenchmark {
+    private static final Duration SETTLE_TIME = Duration.ofSeconds(2);
+    private static final int WARM_UP_CONNECTIONS = 50;
+
+    /** After so many failed runs in a row it is not bad luck. */
+    private static final int MAX_CONSECUTIVE_FAILURES = 3;
+
+    private static final int MAX_LEADER_ATTEMPTS = 6;
+    private static final double ELECTION_ALLOWANCE_MILLIS = 1200;
+    private static final double RESYNC_TARGET_MILLIS = 6000;
+    private static final double RESYNC_STALL_TARGET_MILLIS = 400;
+
+    private static final String DECISION_STEP = "committed the decision";
+
+    private final Benchmark.Plan plan;
+    private final LockstepFault fault;
+    private final boolean primaryIsLeader;
+    private final List<Run> runs = new ArrayList<>();
+    private List<Double> fsyncMillis = List.of();
+    private int failedRuns;
+    private long replyCount;
+    private long wrongReplies;
+    private DiskWriteClient.LineCounts diskLineCounts = DiskWriteClient.LineCounts.NONE;
+    private long uncheckedLines;
+
+    /**
+     * What one loss cost, in ms.
+     *
+     * @param decisionMillis absent when the VM's arbiter was lost as well
+     */
+    private record Run(
+            double takeover,
+            double newConnection,
+            double openConnection,
+            double resync,
+            double resyncStall,
+            OptionalDouble decisionMillis) {}
+
+    private LockstepFailoverBenchmark(Benchmark.Plan plan, LockstepFault fault, boolean primaryIsLeader) {
+        this.plan = plan;
+        this.fault = fault;
+        this.primaryIsLeader = primaryIsLeader;
+    }
+
+    /** The loss of a server while another one leads the journal, as Belay sees to. */
+    static Benchmark.Measurement of(LockstepFault fault) {
+        return plan -> new LockstepFailoverBenchmark(plan, fault, false).metrics();
+    }
+
+    /** The loss of a server that leads the journal. */
+    static Benchmark.Measurement onRaftLeader(LockstepFault fault) {
+        return plan -> new LockstepFailoverBenchmark(plan, fault, true).metrics();
+    }
+
+    private List<Metric> metrics() {
+        measure();
+        if (runs.isEmpty()) {
+            throw new LabException("no run succeeded");
+        }
+        var description = fault.description() + (primaryIsLeader ? ", it led the journal" : "");
+        var targets = primaryIsLeader ? fault.targets().plus(ELECTION_ALLOWANCE_MILLIS) : fault.targets();
+        return List.of(
+                metric(description + " -> other's output open", Run::takeover, targets.takeover())
+                        .withP99Target(targets.takeoverP99()),
+                metric("... a fresh connection is answered", Run::newConnection, targets.newConnection()),
+                metric("... longest wait on a connection held open", Run::openConnection, targets.openConnection()),
+                metric(
+                        fault.affectsWholeServer()
+                                ? "... its server ready again -> in lockstep again"
+                                : "... output open -> in lockstep again",
+                        Run::resync,
+                        RESYNC_TARGET_MILLIS),
+                metric("... longest wait on it meanwhile", Run::resyncStall, RESYNC_STALL_TARGET_MILLIS),
+                errorCount("replies wrong, lost or twice, of " + replyCount, "replies", wrongReplies),
+                errorCount(
+                        "acknowledged disk lines lost, of "
+                                + diskLineCounts.acknowledged()
+                                + (uncheckedLines == 0 ? "" : " (not checked: " + uncheckedLines + ")"),
+                        "lines",
+                        diskLineCounts.lost()),
+                errorCount(
+                        "disk lines that are there twice, of " + diskLineCounts.acknowledged(),
+                        "lines",
+                        diskLineCounts.duplicated()),
+                Metric.of(
+                        "... the arbiter: first sign taken up -> stored, order sent",
+                        "ms",
+                        runs.stream()
+                                .flatMapToDouble(run -> run.decisionMillis().stream())
+                                .boxed()
+                                .toList(),
+                        2 * Metric.median(fsyncMillis) + 5),
+                Metric.of("... beside it: a bare fsync on this disk", "ms", fsyncMillis),
+                errorCount("runs that failed, of " + (runs.size() + failedRuns), "runs", failedRuns));
+    }
+
+    private Metric metric(String description, Function<Run, Double> value, double target) {
+        return Metric.of(description, "ms", runs.stream().map(value).toList(), target);
+    }
+
+    /** A figure that should be zero. */
+    private static Metric errorCount(String description, String unit, long count) {
+        return Metric.of("... " + description, unit, List.of((double) count), 0);
+    }
+
+    private void measure() {
+        int consecutiveFailures = 0;
+        while (runs.size() + failedRuns < plan.runs() && consecutiveFailures < MAX_CONSECUTIVE_FAILURES) {
+            consecutiveFailures = measureUntilFailure() ? 0 : consecutiveFailures + 1;
+        }
+        if (consecutiveFailures == MAX_CONSECUTIVE_FAILURES) {
+            plan.progress()
+                    .report(
+                            MAX_CONSECUTIVE_FAILURES
+                                    + " consecutive labs produced no results; skipping the remaining runs");
+        }
+    }
+
+    /** Runs until one fails. Says whether any succeeded. */
+    private boolean measureUntilFailure() {
+        int runsBefore = runs.size();
+        try (var testbed = LockstepTestbed.start("SYSTEM", plan.progress())) {
+            testbed.awaitLockstep();
+            if (fsyncMillis.isEmpty()) {
+                fsyncMillis = JournalBench.measureFsyncMillis(testbed.lab().directory());
+            }
+            var writer = new DiskWriteClient(testbed.guestAddress());
+            try (writer) {
+                repeatFailovers(testbed, writer);
+            } finally {
+                verifyDisk(writer, testbed);
+            }
+        } catch (RuntimeException e) {
+            // This catches also what nobody thought of: an hour of figures shall not go with it.
+            failedRuns++;
+            plan.progress().report("%s FAILED: %s".formatted(runLabel(), e));
+        }
+        return runs.size() > runsBefore;
+    }
+
+    private void repeatFailovers(LockstepTestbed testbed, DiskWriteClient writer) {
+        try (var client = new SteadyClient(testbed.guestAddress())) {
+            try {
+                while (runs.size() + failedRuns < plan.runs()) {
+                    runs.add(measureFailover(testbed, client, writer));
+                }
+            } finally {
+                var statistics = client.stats();
+                replyCount += statistics.replies();
+                wrongReplies += statistics.wrongReplies() + (statistics.failure().isPresent() ? 1 : 0);
+            }
+        }
+    }
+
+    /**
+     * Compares the disk with what was acknowledged. The guest remembers what it wrote, so it starts
+     * anew first: then it knows only what its disk holds.
+     */
+    private void verifyDisk(DiskWriteClient writer, LockstepTestbed testbed) {
+        try {
+            testbed.restartGuest();
+            var lineCounts = writer.verify();
+            plan.progress().report("on the guest's disk: " + lineCounts);
+            diskLineCounts = diskLineCounts.plus(lineCounts);
+        } catch (LabException e) {
+            uncheckedLines += writer.acknowledged();
+            plan.progress().report("the guest's disk could not be checked: " + e.getMessage());
+        }
+    }
+
+    private String runLabel() {
+        return "run %d of %d".formatted(runs.size() + failedRuns, plan.runs());
+    }
+
+    /**
+     * The VM's first server, once the VM has been in lockstep for a while with the journal led from
+     * where it shall be.
+     */
+    private String awaitStablePrimary(LockstepTestbed testbed) {
+        for (int attempt = 0; attempt < MAX_LEADER_ATTEMPTS; attempt++) {
+            testbed.awaitLockstep();
+            if (primaryIsLeader) {
+                testbed.makePrimaryRaftLeader();
+            } else {
+                LockstepTestbed.await(
+                        "another node to become the Raft leader", () -> !testbed.isPrimaryRaftLeader());
+            }
+            RestartTestbed.sleep(SETTLE_TIME);
+            if (testbed.isInLockstep() && testbed.isPrimaryRaftLeader() == primaryIsLeader) {
+                return testbed.primary();
+            }
+        }
+        throw new LabException(
+                "the VM did not stay in lockstep for two seconds with the Raft leader %s"
+                        .formatted(primaryIsLeader ? "on its server" : "elsewhere"));
+    }
+
+    private Run measureFailover(LockstepTestbed testbed, SteadyClient client, DiskWriteClient writer) {
+        var primary = awaitStablePrimary(testbed);
+        var failoversBefore = testbed.vmJson().path("failovers").asInt();
+        Instant faultTime;
+        double newConnection;
+        try (var prober = new ConnectionProber(testbed.guestAddress())) {
+            LockstepTestbed.await("replies on new connections", () -> prober.replyCount() > WARM_UP_CONNECTIONS);
+            client.resetLongestWait();
+            faultTime = fault.inject(testbed, primary);
+            var injectedNanos = System.nanoTime();
+            var startNanos = injectedNanos - Duration.between(faultTime, Instant.now()).toNanos();
+            LockstepTestbed.await(
+                    "a reply on a new connection", () -> prober.recoveryTime(startNanos, injectedNanos).isPresent());
+            newConnection = (prober.recoveryTime(startNanos, injectedNanos).orElseThrow() - startNanos) / 1e6;
+        }
+        var openConnection = client.awaitSettledStats().longestWait().toNanos() / 1e6;
+        LockstepTestbed.await(
+                "the failover report",
+                () ->
+                        testbed.vmJson().path("failovers").asInt() > failoversBefore
+                                && testbed.latestFailoverReport().path("to").isTextual());
+        var report = testbed.latestFailoverReport();
+        var servingTime = readServingTime(testbed.lab(), report.path("to").asText(), faultTime);
+        client.resetLongestWait();
+        var resyncStart = servingTime;
+        if (fault.affectsWholeServer()) {
+            fault.recover(testbed.lab(), primary);
+            testbed.lab().awaitReady(LockstepTestbed.TIMEOUT);
+            resyncStart = Instant.now();
+        }
+        testbed.awaitLockstepOn(report.path("to").asText());
+        var resync = millisBetween(resyncStart, Instant.now());
+        var statistics = client.awaitSettledStats();
+        if (!statistics.isErrorFree()) {
+            throw new LabException(
+                    "the client lost its connection or got an incorrect reply: " + statistics);
+        }
+        if (writer.failure().isPresent()) {
+            throw new LabException("the disk writer lost its connection: " + writer.failure().get());
+        }
+        var resyncStall = statistics.longestWait().toNanos() / 1e6;
+        var run = new Run(millisBetween(faultTime, servingTime), newConnection, openConnection, resync, resyncStall, decisionMillis(report));
+        logRun(primary, run, faultTime, report);
+        return run;
+    }
+
+    /**
+     * When the winner opened the guest's output, by its own log: the arbiter hears of it later, and
+     * dates it by that.
+     */
+    private static Instant readServingTime(Lab lab, String newPrimary, Instant since) {
+        try (var logLines = Files.lines(lab.log(newPrimary))) {
+            return NodeLog.findServingTime(logLines, RestartTestbed.VM, since)
+                    .orElseThrow(() ->
+                            new LabException(
+                                    newPrimary + " did not log when the VM started serving clients"));
+        } catch (IOException | UncheckedIOException e) {
+            throw new LabException("cannot read the log of " + newPrimary + ": " + e.getMessage(), e);
+        }
+    }
+
+    private static double millisBetween(Instant from, Instant to) {
+        return Duration.between(from, to).toNanos() / 1e6;
+    }
+
+    private void logRun(String primary, Run run, Instant faultTime, JsonNode report) {
+        plan.progress()
+                .report(
+                        "run %d of %d: %s failed: serving clients after %.0f ms, new connection after %.0f ms, longest wait %.0f ms; lockstep restored after %.0f ms, longest wait during sync %.0f ms"
+                                .formatted(
+                                        runs.size() + failedRuns + 1,
+                                        plan.runs(),
+                                        primary,
+                                        run.takeover(),
+                                        run.newConnection(),
+                                        run.openConnection(),
+                                        run.resync(),
+                                        run.resyncStall()));
+        for (var step : report.path("steps")) {
+            plan.progress()
+                    .report(
+                            "    %+6d ms  %-8s %s%s"
+                                    .formatted(
+                                            Duration.between(faultTime, timeOf(step)).toMillis(),
+                                            step.path("where").asText(),
+                                            step.path("what").asText(),
+                                            step.path("tookMs").isNumber()
+                                                    ? " (" + step.path("tookMs") + " ms)"
+                                                    : ""));
+        }
+    }
+
+    private static Instant timeOf(JsonNode step) {
+        return Instant.parse(step.path("at").asText());
+    }
+
+    private static OptionalDouble decisionMillis(JsonNode report) {
+        var duration = findStep(report, DECISION_STEP).path("tookMs");
+        return duration.isNumber() ? OptionalDouble.of(duration.asDouble()) : OptionalDouble.empty();
+    }
+
+    /** The first step that begins with these words; missing when none does. */
+    private static JsonNode findStep(JsonNode report, String prefix) {
+        for (var step : report.path("steps")) {
+            if (step.path("what").asText().startsWith(prefix)) {
+                return step;
+            }
+        }
+        return report.path("steps").path(-1);
+    }
+}

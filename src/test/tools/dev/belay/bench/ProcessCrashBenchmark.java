@@ -1,0 +1,83 @@
+package dev.belay.bench;
+
+import dev.belay.lab.LabException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+
+/** What a VM notices when one process dies. */
+final class ProcessCrashBenchmark {
+    /**
+     * Longer than any lease lasts: a VM that is undisturbed for so long has had its lease renewed.
+     */
+    private static final Duration OBSERVATION_TIME = Duration.ofMillis(4500);
+
+    private ProcessCrashBenchmark() {}
+
+    static List<Metric> measureQemuCrash(Benchmark.Plan plan) {
+        var restartMillis = new ArrayList<Double>();
+        try (var testbed = RestartTestbed.start(RestartTestbed.options(), plan.progress())) {
+            for (int run = 1; run <= plan.runs(); run++) {
+                // Each run has a new VM, as one whose QEMU dies again and again is kept back.
+                testbed.createVm();
+                testbed.awaitStable();
+                var oldQemu = testbed.qemu();
+                var killedAt = Instant.now();
+                ProcessHandle.of(oldQemu.pid()).orElseThrow().destroyForcibly();
+                restartMillis.add(testbed.millisUntilReplaced(oldQemu, killedAt));
+                // Between the script that starts it and QEMU itself a process has no name.
+                testbed.awaitStable();
+                var newServer = testbed.qemu().node();
+                if (!newServer.equals(oldQemu.node())) {
+                    throw new LabException(
+                            "QEMU was killed on %s but restarted on a different server, %s"
+                                    .formatted(oldQemu.node(), newServer));
+                }
+                plan.progress()
+                        .report(
+                                "QEMU killed on %s, restarted after %.0f ms"
+                                        .formatted(newServer, restartMillis.getLast()));
+                testbed.deleteVm();
+            }
+        }
+        return List.of(Metric.of("QEMU killed -> started again", "ms", restartMillis, 150));
+    }
+
+    static List<Metric> measureNodeCrash(Benchmark.Plan plan) {
+        var disturbedCount = 0;
+        var readyMillis = new ArrayList<Double>();
+        var runs = 2 * plan.runs();
+        try (var testbed = RestartTestbed.start(RestartTestbed.options(), plan.progress())) {
+            testbed.createVm();
+            for (int run = 1; run <= runs; run++) {
+                testbed.awaitStable();
+                var qemu = testbed.qemu();
+                var epoch = testbed.epoch();
+                var killedAt = System.nanoTime();
+                testbed.lab().crash(qemu.node());
+                testbed.lab().awaitReady(qemu.node(), Duration.ofSeconds(60));
+                readyMillis.add((System.nanoTime() - killedAt) / 1e6);
+                var remaining = OBSERVATION_TIME.minusNanos(System.nanoTime() - killedAt);
+                RestartTestbed.sleep(remaining.isNegative() ? Duration.ZERO : remaining);
+                var isUndisturbed =
+                        testbed.lab().qemus(RestartTestbed.VM).equals(List.of(qemu)) && testbed.epoch() == epoch;
+                disturbedCount += isUndisturbed ? 0 : 1;
+                plan.progress()
+                        .report(
+                                "node process on %s killed: ready after %.0f ms, VM %s"
+                                        .formatted(
+                                                qemu.node(),
+                                                readyMillis.getLast(),
+                                                isUndisturbed ? "undisturbed" : "DISTURBED"));
+            }
+        }
+        return List.of(
+                Metric.of("node process killed -> ready again", "ms", readyMillis),
+                Metric.of(
+                        "... VMs disturbed in %d crashes".formatted(runs),
+                        "VMs",
+                        List.of((double) disturbedCount),
+                        0));
+    }
+}

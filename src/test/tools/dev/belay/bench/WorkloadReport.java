@@ -1,0 +1,119 @@
+package dev.belay.bench;
+
+import dev.belay.bench.LockstepCostReport.Sample;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.stream.Stream;
+
+/**
+ * What real programs do at both levels, for people and for programs.
+ *
+ * @param otherMetrics what is no row of the table: the pause at rest, the guest's clock, the power cut
+ * @param failures how much could not be measured
+ */
+record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failures) {
+    private static final List<String> HEADER =
+            List.of(
+                    "WORKLOAD",
+                    "CLIENTS",
+                    "PER SECOND",
+                    "MEDIAN, MS",
+                    "P99, MS",
+                    "EARLY CHECKPOINTS/S",
+                    "PAUSED",
+                    "CLOCK LAG");
+
+    /**
+     * What so many clients saw who did the same.
+     *
+     * @param standalone at level RESTART; empty: it was not measured
+     * @param lockstep at level SYSTEM
+     * @param clockLag how far the guest's clock was behind at the end of that
+     */
+    record Row(
+            Workload workload,
+            int clients,
+            Optional<Sample> standalone,
+            Sample lockstep,
+            CheckpointTotals checkpoints,
+            Duration clockLag) {
+        String summary() {
+            return String.join("  ", cells());
+        }
+
+        private List<String> cells() {
+            return List.of(
+                    MetricLabels.of(workload.description()),
+                    String.valueOf(clients),
+                    // Whoever thinks between two questions sets the pace.
+                    workload.thinkTime().isZero()
+                            ? formatBothLevels(sample -> OptionalDouble.of(Metric.median(sample.perSecond())))
+                            : "-",
+                    formatBothLevels(sample -> OptionalDouble.of(Metric.median(sample.latencies()))),
+                    formatBothLevels(sample -> Metric.of("", "", sample.latencies()).p99()),
+                    ColumnFormatter.formatNumber(checkpoints.earlyCount() / checkpoints.seconds()),
+                    "%.0f %%".formatted(checkpoints.percentPaused()),
+                    "%.1f s".formatted(clockLag.toMillis() / 1e3));
+        }
+
+        private String formatBothLevels(Statistic statistic) {
+            return standalone.map(sample -> format(statistic.of(sample))).orElse("-")
+                    + " : "
+                    + format(statistic.of(lockstep));
+        }
+
+        private static String format(OptionalDouble value) {
+            return value.isEmpty() ? "-" : ColumnFormatter.formatNumber(value.getAsDouble());
+        }
+
+        private Stream<Metric> metrics() {
+            var description = "%s, clients: %d".formatted(workload.description(), clients);
+            return Stream.concat(
+                    standalone.stream().flatMap(sample -> metrics(description + ", RESTART", sample)),
+                    Stream.concat(
+                            metrics(description + ", SYSTEM", lockstep),
+                            Stream.of(
+                                    singleValue(
+                                            "... early checkpoints a second",
+                                            "checkpoints/s",
+                                            checkpoints.earlyCount() / checkpoints.seconds()),
+                                    singleValue("... time paused", "%", checkpoints.percentPaused()),
+                                    singleValue(
+                                            "... the guest's clock is behind",
+                                            "ms",
+                                            clockLag.toMillis()))));
+        }
+
+        private static Stream<Metric> metrics(String description, Sample sample) {
+            return Stream.of(
+                    Metric.of(description + ": a reply", "ms", sample.latencies()),
+                    Metric.of("... replies a second", "replies/s", sample.perSecond()));
+        }
+    }
+
+    @FunctionalInterface
+    private interface Statistic {
+        OptionalDouble of(Sample sample);
+    }
+
+    static Metric singleValue(String description, String unit, double value) {
+        return Metric.of(description, unit, List.of(value));
+    }
+
+    String table() {
+        var text = new StringBuilder();
+        if (!rows.isEmpty()) {
+            text.append("RESTART : SYSTEM; single values are for level SYSTEM\n")
+                    .append(ColumnFormatter.formatTable(1, HEADER, rows.stream().map(Row::cells).toList()))
+                    .append("\n\n");
+        }
+        return text.append(MetricFormatter.table(otherMetrics)).toString();
+    }
+
+    String json() {
+        return MetricFormatter.json(
+                Stream.concat(rows.stream().flatMap(Row::metrics), otherMetrics.stream()).toList());
+    }
+}

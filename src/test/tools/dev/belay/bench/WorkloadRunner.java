@@ -1,0 +1,286 @@
+package dev.belay.bench;
+
+import dev.belay.bench.LockstepCostReport.Sample;
+import dev.belay.bench.WorkloadReport.Row;
+import dev.belay.lab.LabOptions;
+import dev.belay.programs.TransactionAudit;
+import dev.belay.programs.DatabaseReader;
+import dev.belay.programs.DebianGuest;
+import dev.belay.programs.PersistentClients;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * What level SYSTEM costs the clients of real programs: the same guest, on one server and then on
+ * two, which loses one of them at the end.
+ */
+final class WorkloadRunner {
+    private static final Duration SETTLE_TIME = Duration.ofSeconds(2);
+
+    /** Belay finds the pace of checkpoints in this time. */
+    private static final Duration IDLE_TIME = Duration.ofSeconds(10);
+
+    private static final double PAUSE_TARGET_MILLIS = 15;
+    private static final double SLOWDOWN_TARGET = 2;
+    private static final double CLOCK_LAG_TARGET_MILLIS = 1000;
+
+    /** How many clients there are of either kind when a server loses its power ... */
+    private static final int POWER_CUT_CLIENTS = 4;
+
+    /** ... and how long before and after it they are watched. */
+    private static final Duration OBSERVATION_TIME = Duration.ofSeconds(5);
+
+    /**
+     * How much is measured.
+     *
+     * @param duration how long each measurement takes
+     */
+    record Plan(
+            List<Workload> workloads,
+            boolean withPowerCut,
+            Duration duration,
+            LabOptions.ProgressListener progress) {}
+
+    private record Case(Workload workload, int clients) {
+        private String label() {
+            return "%s, clients: %d".formatted(MetricLabels.of(workload.description()), clients);
+        }
+    }
+
+    private final Plan plan;
+    private final LockstepTestbed testbed;
+    private final DebianGuest guest;
+    private final List<Row> rows = new ArrayList<>();
+    private final List<Metric> otherMetrics = new ArrayList<>();
+    private int failures;
+
+    private WorkloadRunner(Plan plan, LockstepTestbed testbed, DebianGuest guest) {
+        this.plan = plan;
+        this.testbed = testbed;
+        this.guest = guest;
+    }
+
+    /** Measures all of the plan. What fails is told, and does not cost the others. */
+    static WorkloadReport measure(Plan plan) {
+        plan.progress().report("starting a lab and a Debian VM");
+        var guests = new ArrayList<DebianGuest>();
+        WorkloadRunner runner;
+        try (var testbed =
+                LockstepTestbed.start(lab -> {
+                    guests.add(DebianGuest.create(lab, RestartTestbed.VM, plan.progress()));
+                    return guests.getFirst().address();
+                })) {
+            runner = new WorkloadRunner(plan, testbed, guests.getFirst());
+            runner.measure();
+        }
+        // After the lab is gone, so that its nodes take no CPU time.
+        runner.runStep("bare QEMU", runner::measureBaseline);
+        return new WorkloadReport(
+                List.copyOf(runner.rows), List.copyOf(runner.otherMetrics), runner.failures);
+    }
+
+    private void measure() {
+        LockstepTestbed.await(
+                "the disk to be mirrored",
+                () -> testbed.vmJson().path("protection").asText().equals("PROTECTED"));
+        var standaloneSamples = measureStandalone();
+        testbed.enterLockstep();
+        runStep("idle checkpoint pause", this::measureIdlePause);
+        for (var testCase : cases()) {
+            runStep(testCase.label(), () -> rows.add(measureInLockstep(testCase, standaloneSamples)));
+        }
+        runStep("guest clock", this::measureClockLag);
+        if (plan.withPowerCut()) {
+            runStep("power cut", this::measurePowerCut);
+        }
+    }
+
+    /** Puts the slowdown of each single-client workload next to that in bare QEMU's COLO. */
+    private void measureBaseline() throws IOException {
+        plan.progress().report("--- baseline: bare QEMU");
+        var singleClientRows =
+                rows.stream().filter(row -> row.clients() == 1 && row.standalone().isPresent()).toList();
+        if (singleClientRows.isEmpty()) {
+            return;
+        }
+        var baselineGuest = new DebianGuest(guest.name(), BareColo.GUEST_ADDRESS, guest.imageDirectory());
+        try (var bareQemu =
+                new BareColo(
+                        DebianGuest.MEMORY_MIB,
+                        baselineGuest.kernelBoot(),
+                        Optional.of(baselineGuest.imageDirectory().resolve("disk")))) {
+            baselineGuest.awaitServices(plan.progress());
+            var standaloneSamples =
+                    singleClientRows.stream()
+                            .map(row -> ConcurrentClients.measure(baselineGuest, row.workload(), 1, plan.duration()))
+                            .toList()
+                            .iterator();
+            bareQemu.enterLockstep();
+            RestartTestbed.sleep(IDLE_TIME);
+            var initialTotals = bareQemu.checkpointTotals();
+            RestartTestbed.sleep(IDLE_TIME);
+            otherMetrics.add(
+                    WorkloadReport.singleValue(
+                            "bare QEMU: checkpoint pause of an idle guest",
+                            "ms",
+                            bareQemu.checkpointTotals().minus(initialTotals).averagePauseMillis()));
+            for (var row : singleClientRows) {
+                var description = new Case(row.workload(), 1).label();
+                plan.progress().report(description);
+                otherMetrics.add(
+                        Metric.of(
+                                description + ": slowdown",
+                                "x",
+                                List.of(
+                                        slowdown(
+                                                row.workload(), row.standalone().orElseThrow(), row.lockstep())),
+                                SLOWDOWN_TARGET));
+                var lockstep = ConcurrentClients.measure(baselineGuest, row.workload(), 1, plan.duration());
+                var _ = bareQemu.checkpointTotals();
+                otherMetrics.add(
+                        WorkloadReport.singleValue(
+                                "... in bare QEMU", "x", slowdown(row.workload(), standaloneSamples.next(), lockstep)));
+            }
+        }
+    }
+
+    /** By throughput, or by median latency where the client sets the pace. */
+    private static double slowdown(Workload workload, Sample standalone, Sample lockstep) {
+        return workload.thinkTime().isZero()
+                ? Metric.median(standalone.perSecond()) / Metric.median(lockstep.perSecond())
+                : Metric.median(lockstep.latencies()) / Metric.median(standalone.latencies());
+    }
+
+    private List<Case> cases() {
+        return plan.workloads().stream()
+                .flatMap(workload -> workload.clientCounts().stream().map(clients -> new Case(workload, clients)))
+                .toList();
+    }
+
+    @FunctionalInterface
+    private interface Step {
+        void run() throws IOException;
+    }
+
+    private void runStep(String description, Step step) {
+        try {
+            step.run();
+        } catch (IOException | RuntimeException e) {
+            failures++;
+            plan.progress().report("%s FAILED: %s".formatted(description, e.getMessage()));
+        }
+    }
+
+    private Map<Case, Sample> measureStandalone() {
+        plan.progress().report("--- at level RESTART");
+        var samples = new HashMap<Case, Sample>();
+        for (var testCase : cases()) {
+            plan.progress().report(testCase.label());
+            runStep(
+                    testCase.label(),
+                    () ->
+                            samples.put(
+                                    testCase, ConcurrentClients.measure(guest, testCase.workload(), testCase.clients(), plan.duration())));
+        }
+        return samples;
+    }
+
+    private void measureIdlePause() {
+        plan.progress().report("--- at level SYSTEM");
+        RestartTestbed.sleep(IDLE_TIME);
+        var initialTotals = CheckpointTotals.read(testbed);
+        RestartTestbed.sleep(IDLE_TIME);
+        otherMetrics.add(
+                Metric.of(
+                        "a guest at rest pauses for a checkpoint",
+                        "ms",
+                        List.of(CheckpointTotals.since(initialTotals, testbed).averagePauseMillis()),
+                        PAUSE_TARGET_MILLIS));
+    }
+
+    private Row measureInLockstep(Case testCase, Map<Case, Sample> standaloneSamples) throws IOException {
+        testbed.awaitLockstep();
+        var initialTotals = CheckpointTotals.read(testbed);
+        var sample = ConcurrentClients.measure(guest, testCase.workload(), testCase.clients(), plan.duration());
+        var checkpoints = CheckpointTotals.since(initialTotals, testbed);
+        var row =
+                new Row(
+                        testCase.workload(),
+                        testCase.clients(),
+                        Optional.ofNullable(standaloneSamples.get(testCase)),
+                        sample,
+                        checkpoints,
+                        clockLag());
+        plan.progress().report(row.summary());
+        return row;
+    }
+
+    private Duration clockLag() throws IOException {
+        try (var database = new DatabaseReader(guest)) {
+            return database.clockLag();
+        }
+    }
+
+    private void measureClockLag() throws IOException {
+        otherMetrics.add(
+                Metric.of(
+                        "the guest's clock is off after that",
+                        "ms",
+                        List.of((double) clockLag().abs().toMillis()),
+                        CLOCK_LAG_TARGET_MILLIS));
+    }
+
+    /** The first server loses its power while clients hold connections to the guest. */
+    private void measurePowerCut() throws IOException {
+        testbed.awaitLockstep();
+        var server = testbed.primary();
+        try (var clients = new PersistentClients(guest, POWER_CUT_CLIENTS)) {
+            RestartTestbed.sleep(OBSERVATION_TIME);
+            clients.resetLongestWaits();
+            plan.progress().report("cutting power to %s".formatted(server));
+            testbed.lab().kill(server);
+            RestartTestbed.sleep(OBSERVATION_TIME);
+            clients.awaitReplies();
+            var audit = clients.stopAndAudit();
+            addPowerCutMetrics(clients, audit);
+        }
+    }
+
+    private void addPowerCutMetrics(PersistentClients clients, TransactionAudit audit) {
+        otherMetrics.add(longestWait("HTTPS", clients.webStatistics()));
+        otherMetrics.add(longestWait("data base", clients.databaseStatistics()));
+        otherMetrics.add(errorCount("connections lost, or replies wrong", countErrors(clients)));
+        otherMetrics.add(
+                errorCount(
+                        "transactions missing or repeated, of %d acknowledged"
+                                .formatted(audit.acknowledged()),
+                        audit.missing() + audit.duplicated() + audit.unexpected()));
+        otherMetrics.add(
+                errorCount(
+                        "sums of the data base that differ from the first",
+                        audit.totals().stream()
+                                .filter(total -> !total.equals(audit.totals().getFirst()))
+                                .count()));
+    }
+
+    private static Metric longestWait(String service, PersistentClients.Statistics statistics) {
+        return WorkloadReport.singleValue(
+                "power cut: longest wait, " + service, "ms", statistics.longestWait().toMillis());
+    }
+
+    private static long countErrors(PersistentClients clients) {
+        return List.of(clients.webStatistics(), clients.databaseStatistics()).stream()
+                .mapToLong(statistics -> statistics.wrongReplies() + statistics.disconnectReasons().size())
+                .sum();
+    }
+
+    /** A figure that should be zero. */
+    private static Metric errorCount(String description, long count) {
+        return Metric.of("... " + description, "", List.of((double) count), 0);
+    }
+}

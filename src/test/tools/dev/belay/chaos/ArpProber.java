@@ -1,0 +1,141 @@
+package dev.belay.chaos;
+
+import dev.belay.chaos.TargetCluster.Guest;
+import java.io.IOException;
+import java.net.Inet4Address;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
+import java.net.SocketException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Optional;
+
+/**
+ * Asks the network over and over who has a guest's address, and notes how many say so. Copies in
+ * lockstep share their memory and answer alike: only that there are two answers gives them away.
+ *
+ * <p>It asks as a machine does that looks whether an address is free, so nobody remembers it. Each
+ * answer goes to a made-up address that is the question's number: a guest that stood still answers
+ * many at once.
+ */
+final class ArpProber implements AutoCloseable {
+    private static final Duration PROBE_INTERVAL = Duration.ofMillis(100);
+
+    private static final byte[] BROADCAST_MAC = {-1, -1, -1, -1, -1, -1};
+    private static final short ARP = 0x0806;
+    private static final short ETHERNET = 1;
+    private static final short IPV4 = 0x0800;
+    private static final short ARP_REQUEST = 1;
+    private static final short ARP_REPLY = 2;
+    private static final int FRAME_BYTES = 42;
+
+    private final HistoryRecorder recorder;
+    private final Guest guest;
+    private final byte[] address;
+    private final int interfaceIndex;
+    private final byte[] localMac;
+    private final Thread thread;
+    private volatile boolean closed;
+
+    private ArpProber(
+            HistoryRecorder recorder, Guest guest, InetAddress address, int interfaceIndex, byte[] localMac) {
+        this.recorder = recorder;
+        this.guest = guest;
+        this.address = address.getAddress();
+        this.interfaceIndex = interfaceIndex;
+        this.localMac = localMac;
+        thread = Thread.ofPlatform().daemon().name("who has " + guest.name()).start(this::run);
+    }
+
+    /**
+     * Watches the address of this guest; empty: it is in no network of this machine's, and one can
+     * ask only there.
+     */
+    static Optional<ArpProber> start(HistoryRecorder recorder, Guest guest) throws IOException {
+        var address = InetAddress.getByName(guest.address());
+        var nic = interfaceTo(address);
+        if (nic.isEmpty()) {
+            return Optional.empty();
+        }
+        return Optional.ofNullable(nic.get().getHardwareAddress())
+                .map(localMac -> new ArpProber(recorder, guest, address, nic.get().getIndex(), localMac));
+    }
+
+    private static Optional<NetworkInterface> interfaceTo(InetAddress address)
+            throws SocketException {
+        return NetworkInterface.networkInterfaces()
+                .filter(nic ->
+                        nic.getInterfaceAddresses().stream()
+                                .filter(localAddress -> localAddress.getAddress() instanceof Inet4Address)
+                                .anyMatch(localAddress ->
+                                        networkPrefix(localAddress.getAddress(), localAddress.getNetworkPrefixLength())
+                                                == networkPrefix(address, localAddress.getNetworkPrefixLength())))
+                .findFirst();
+    }
+
+    private static long networkPrefix(InetAddress address, int prefixLength) {
+        long addressBits = Integer.toUnsignedLong(ByteBuffer.wrap(address.getAddress()).getInt());
+        return addressBits >> (32 - prefixLength);
+    }
+
+    private void run() {
+        try (var socket = new PacketSocket(interfaceIndex, PROBE_INTERVAL.dividedBy(4))) {
+            for (long id = 1; !closed; id++) {
+                sendProbe(socket, id);
+                long nextProbeAt = System.nanoTime() + PROBE_INTERVAL.toNanos();
+                while (System.nanoTime() < nextProbeAt) {
+                    socket.receive().ifPresent(this::recordReply);
+                }
+            }
+        } catch (IOException e) {
+            recorder.record("net", "blind", "vm", guest.name(), "text", String.valueOf(e));
+        }
+    }
+
+    private void sendProbe(PacketSocket socket, long id) throws IOException {
+        recorder.record("net", "who-has", "vm", guest.name(), "id", id);
+        socket.send(
+                ByteBuffer.allocate(FRAME_BYTES)
+                        .put(BROADCAST_MAC)
+                        .put(localMac)
+                        .putShort(ARP)
+                        .putShort(ETHERNET)
+                        .putShort(IPV4)
+                        .put((byte) 6)
+                        .put((byte) 4)
+                        .putShort(ARP_REQUEST)
+                        .put(macForProbe(id))
+                        .put(new byte[4])
+                        .put(new byte[6])
+                        .put(address)
+                        .array());
+    }
+
+    /** The made-up address to which the answer to this question goes. */
+    private static byte[] macForProbe(long id) {
+        return new byte[] {0x02, (byte) 0xbe, 0x1a, (byte) (id >> 16), (byte) (id >> 8), (byte) id};
+    }
+
+    private void recordReply(byte[] frame) {
+        if (frame.length < FRAME_BYTES
+                || ByteBuffer.wrap(frame).getShort(20) != ARP_REPLY
+                || !Arrays.equals(frame, 28, 32, address, 0, 4)) {
+            return;
+        }
+        long id = ByteBuffer.wrap(frame).getInt(2) & 0xFFFFFF;
+        if (Arrays.equals(frame, 0, 6, macForProbe(id), 0, 6)) {
+            recorder.record("net", "is-at", "vm", guest.name(), "id", id);
+        }
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        try {
+            thread.join();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,31 @@
+package dev.belay.chaos;
+
+import dev.belay.chaos.TargetCluster.Action;
+import dev.belay.lab.LabException;
+import java.io.IOException;
+import java.util.ArrayList;
+
+/** Keeps every processor of this machine busy. */
+final class CpuLoad {
+    /** The load ends by itself after this time, should nobody be left to end it. */
+    private static final String MAX_SECONDS = "60";
+
+    private CpuLoad() {}
+
+    static Action start() {
+        var processes = new ArrayList<Process>();
+        try {
+            for (int i = Runtime.getRuntime().availableProcessors(); i > 0; i--) {
+                processes.add(
+                        new ProcessBuilder(
+                                        "timeout", MAX_SECONDS, "sh", "-c", "while :; do :; done")
+                                .start());
+            }
+        } catch (IOException e) {
+            processes.forEach(Process::destroy);
+            throw new LabException("cannot generate CPU load", e);
+        }
+        // The program passes the signal on to what it runs.
+        return () -> processes.forEach(Process::destroy);
+    }
+}

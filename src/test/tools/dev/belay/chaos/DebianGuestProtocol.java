@@ -1,0 +1,75 @@
+package dev.belay.chaos;
+
+import dev.belay.chaos.RecordingClient.Workload;
+import dev.belay.programs.DatabaseLines;
+import dev.belay.programs.DebianGuest;
+import dev.belay.programs.WebPage;
+import dev.belay.programs.WebClient;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+
+/**
+ * What a guest with nginx and PostgreSQL speaks: an echo by HTTPS, transactions for lines, and the
+ * boot's id by HTTP.
+ */
+record DebianGuestProtocol(DebianGuest guest) implements GuestProtocol {
+    /** A client in a network where the guest is not shall soon look again. */
+    private static final Duration BOOT_ID_TIMEOUT = Duration.ofSeconds(2);
+
+    @Override
+    public Connection connect(String address, Workload workload, Duration timeout) throws IOException {
+        return switch (workload) {
+            case HOLDS, COMES -> webConnection(WebClient.https(guest, WebPage.SMALL, timeout), "echo?text=");
+            case LOOKS -> webConnection(WebClient.http(guest, WebPage.SMALL, BOOT_ID_TIMEOUT), "boot?");
+            case WRITES -> databaseConnection(new DatabaseLines(guest));
+        };
+    }
+
+    private static Connection webConnection(WebClient client, String path) {
+        return new Connection() {
+            @Override
+            public String request(String text) throws IOException {
+                return new String(client.get(path + text), StandardCharsets.US_ASCII);
+            }
+
+            @Override
+            public void close() throws IOException {
+                client.close();
+            }
+        };
+    }
+
+    private static Connection databaseConnection(DatabaseLines lines) {
+        return new Connection() {
+            @Override
+            public String request(String text) throws IOException {
+                return String.valueOf(lines.append(text));
+            }
+
+            @Override
+            public void close() throws IOException {
+                lines.close();
+            }
+        };
+    }
+
+    @Override
+    public long lineCount(String address) throws IOException {
+        try (var lines = new DatabaseLines(guest)) {
+            return lines.lastLineNumber();
+        }
+    }
+
+    @Override
+    public void readLines(String address, LineConsumer consumer) throws IOException {
+        try (var lines = new DatabaseLines(guest)) {
+            lines.read(consumer::accept);
+        }
+    }
+
+    @Override
+    public Duration bootTimeout() {
+        return DebianGuest.BOOT_TIMEOUT;
+    }
+}

@@ -1,0 +1,223 @@
+package dev.belay.chaos;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.lab.LabException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
+
+/**
+ * A cluster that is there already, and in use. Only the named VMs get orders; servers are hit only
+ * if they are named, and while nothing else runs on them.
+ */
+final class ExistingCluster implements TargetCluster {
+    private static final String API_PREFIX = "/api/v1";
+
+    private static final Set<FaultKind> VM_ACTIONS =
+            EnumSet.of(
+                    FaultKind.VM_FORCED_STOP,
+                    FaultKind.VM_SHUTDOWN,
+                    FaultKind.LEVEL_CHANGE,
+                    FaultKind.SWITCHOVER);
+
+    /**
+     * @param vms the only VMs that are touched
+     * @param servers servers that things may be done to
+     * @param shell runs scripts on the machines; empty: they are left alone
+     */
+    record Scope(List<String> vms, List<String> servers, Optional<RemoteShell> shell) {
+        Scope {
+            vms = List.copyOf(vms);
+            servers = List.copyOf(servers);
+        }
+    }
+
+    private final ClusterApi api;
+    private final Scope scope;
+    private final List<Guest> guests;
+
+    /** The node that something is done to now; empty: none. */
+    private final AtomicReference<String> reservedNode = new AtomicReference<>("");
+
+    private ExistingCluster(ClusterApi api, Scope scope, List<Guest> guests) {
+        this.api = api;
+        this.scope = scope;
+        this.guests = List.copyOf(guests);
+    }
+
+    /**
+     * @throws LabException if one of the names is unknown, or a VM has no address
+     */
+    static ExistingCluster of(ClusterApi api, Scope scope) {
+        var guests = new ArrayList<Guest>();
+        for (var vm : scope.vms()) {
+            var view =
+                    callApi(() -> api.get("/vms/" + vm))
+                            .orElseThrow(() -> new LabException("unknown VM '" + vm + "'"));
+            var address = view.path("address").asText("");
+            if (address.isEmpty() || address.equals("null")) {
+                throw new LabException(
+                        "VM '%s' has no address in its specification, so clients cannot reach it"
+                                .formatted(vm));
+            }
+            guests.add(new Guest(vm, address));
+        }
+        for (var server : scope.servers()) {
+            if (callApi(() -> api.get("/servers/" + server)).isEmpty()) {
+                throw new LabException("unknown server '" + server + "'");
+            }
+        }
+        return new ExistingCluster(api, scope, guests);
+    }
+
+    private interface ApiCall<T> {
+        T run();
+    }
+
+    private static <T> T callApi(ApiCall<T> call) {
+        try {
+            return call.run();
+        } catch (ClusterApi.RequestException e) {
+            throw new LabException(String.valueOf(e.getMessage()), e);
+        }
+    }
+
+    @Override
+    public List<String> nodes() {
+        return servers();
+    }
+
+    @Override
+    public List<String> servers() {
+        return scope.servers();
+    }
+
+    @Override
+    public List<Guest> guests() {
+        return guests;
+    }
+
+    @Override
+    public Optional<JsonNode> get(String path) {
+        return callApi(() -> api.get(path.substring(API_PREFIX.length())));
+    }
+
+    @Override
+    public JsonNode post(String path) {
+        return callApi(() -> api.post(path.substring(API_PREFIX.length())));
+    }
+
+    @Override
+    public Set<FaultKind> supportedFaults() {
+        var faults = EnumSet.copyOf(VM_ACTIONS);
+        if (!scope.servers().isEmpty()) {
+            faults.add(FaultKind.MAINTENANCE);
+        }
+        if (scope.shell().isPresent()) {
+            faults.addAll(MachineFaults.supportedFaults());
+        }
+        return faults;
+    }
+
+    @Override
+    public boolean hasRealUsers() {
+        return true;
+    }
+
+    /**
+     * Allows only one node at a time to be hit, and only while all others are there: the cluster
+     * bears the loss of one.
+     */
+    @Override
+    public void reserve(String node) {
+        if (!scope.servers().contains(node)) {
+            throw new LabException(node + " is not listed in --hit");
+        }
+        for (var server : get(API_PREFIX + "/servers").orElseThrow()) {
+            if (!server.path("state").asText().equals("up")) {
+                throw new LabException(
+                        "skipping %s because %s is %s"
+                                .formatted(
+                                        node,
+                                        server.path("name").asText(),
+                                        server.path("state").asText()));
+            }
+        }
+        var server = get(API_PREFIX + "/servers/" + node).orElseThrow();
+        var otherVms = new ArrayList<String>();
+        for (var vmNames : List.of(server.path("vms"), server.path("secondaries"))) {
+            vmNames.forEach(vm -> otherVms.add(vm.asText()));
+        }
+        otherVms.removeAll(scope.vms());
+        if (!otherVms.isEmpty()) {
+            throw new LabException(
+                    "skipping %s because it also runs %s"
+                            .formatted(node, String.join(", ", otherVms)));
+        }
+        if (!reservedNode.compareAndSet("", node)) {
+            throw new LabException(
+                    "skipping %s because a fault is active on %s".formatted(node, reservedNode.get()));
+        }
+    }
+
+    /** Ends a quarantine, too: what was done to the node says nothing about it. */
+    @Override
+    public void release(String node) {
+        post(API_PREFIX + "/servers/" + node + "/release");
+        reservedNode.compareAndSet(node, "");
+    }
+
+    @Override
+    public Action inject(FaultKind kind, String vm, String node) {
+        var shell =
+                scope
+                        .shell()
+                        .orElseThrow(() -> new LabException(kind.label() + " requires --reach"));
+        reserve(node);
+        try {
+            var undo = new MachineFaults(shell).inject(kind, vm, node).orElseThrow();
+            return () -> {
+                undo.run();
+                release(node);
+            };
+        } catch (InjectionFailedException e) {
+            throw new InjectionFailedException(
+                    e,
+                    () -> {
+                        e.undo().run();
+                        release(node);
+                    });
+        } catch (RuntimeException e) {
+            throw new InjectionFailedException(e, () -> release(node));
+        }
+    }
+
+    @Override
+    public Action takeOutOfService(String server) {
+        return enterMaintenance(server);
+    }
+
+    @Override
+    public void startAll() {
+        // Nothing here takes anybody's power.
+    }
+
+    @Override
+    public boolean enterNetworkOf(String server) {
+        return false;
+    }
+
+    @Override
+    public void saveLogs(Path directory) {
+        // The logs stay on the machines.
+    }
+
+    @Override
+    public void close() {
+        api.close();
+    }
+}

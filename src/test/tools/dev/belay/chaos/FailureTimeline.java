@@ -1,0 +1,177 @@
+package dev.belay.chaos;
+
+import dev.belay.judge.HistoryChecker.Verdict;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.LocalDateTime;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
+import java.time.format.DateTimeParseException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * Tells why a promise was broken, for people: one file with all that happened in its order, what
+ * was done to the cluster, what it said of its VMs, what clients lost, and what each node logged.
+ */
+final class FailureTimeline {
+    static final String FILE_NAME = "chronicle";
+    private static final String LOG_SUFFIX = ".log";
+    private static final DateTimeFormatter TIME_FORMAT =
+            DateTimeFormatter.ofPattern("HH:mm:ss.SSS").withZone(ZoneId.systemDefault());
+
+    /** A line of a stack trace begins so. They are left out, as the node's own log has them. */
+    private static final String STACK_FRAME_PREFIX = "\tat ";
+
+    private static final Pattern CLOCK_FAULT = Pattern.compile("kind=clock-(ahead|behind) on=(\\S+)");
+
+    /** Lines of the history with these words are told as they stand. */
+    private static final Set<String> VERBATIM_EVENTS =
+            Set.of("begin", "on", "off", "refused", "stuck", "lost");
+
+    private record Entry(Instant at, String source, String text) {}
+
+    /** A span in which a node's clock was wrong. */
+    private record ClockShift(String node, Duration offset, Instant from, Instant to) {}
+
+    private final List<Entry> entries = new ArrayList<>();
+    private final Map<String, String> lastStatusByVm = new HashMap<>();
+    private final Map<String, ClockShift> shifts = new HashMap<>();
+
+    /**
+     * When the run began, on the history's clock; {@link #startTime} is what the wall clock showed then.
+     */
+    private long startNanos;
+
+    private Instant startTime = Instant.EPOCH;
+
+    private FailureTimeline() {}
+
+    static void write(Path directory, Verdict verdict) throws IOException {
+        var timeline = new FailureTimeline();
+        try (var lines = Files.lines(directory.resolve(ChaosRun.HISTORY_FILE))) {
+            lines.forEach(timeline::addHistoryLine);
+        }
+        verdict.violations()
+                .forEach(violation ->
+                        timeline.entries.add(
+                                new Entry(
+                                        timeline.toWallTime(violation.at()),
+                                        "CHECKER",
+                                        "BROKEN: %s: %s: %s"
+                                                .formatted(
+                                                        violation.rule(),
+                                                        violation.vm(),
+                                                        violation.description()))));
+        try (var files = Files.list(directory)) {
+            for (var log : files.filter(file -> file.toString().endsWith(LOG_SUFFIX)).toList()) {
+                timeline.addNodeLog(log);
+            }
+        }
+        timeline.entries.sort(Comparator.comparing(Entry::at));
+        try (Stream<String> lines =
+                timeline.entries.stream()
+                        .map(entry ->
+                                "%s  %-8s %s"
+                                        .formatted(
+                                                TIME_FORMAT.format(entry.at()),
+                                                entry.source(),
+                                                entry.text()))) {
+            Files.write(directory.resolve(FILE_NAME), (Iterable<String>) lines::iterator);
+        }
+    }
+
+    private Instant toWallTime(long nanos) {
+        return startTime.plus(Duration.ofNanos(nanos - startNanos));
+    }
+
+    private void addHistoryLine(String line) {
+        var tokens = line.split(" ", 4);
+        if (tokens.length < 4) {
+            return;
+        }
+        long nanos = Long.parseLong(tokens[0]);
+        if (tokens[2].equals("seed")) {
+            startNanos = nanos;
+            startTime = Instant.parse(tokens[3].replaceAll(".*wall=", ""));
+        } else if (tokens[2].equals("claim")) {
+            // The cluster says this four times a second, and only what is new is told.
+            var vm = tokens[3].replaceAll(".*\\bvm=(\\S+).*", "$1");
+            if (!tokens[3].equals(lastStatusByVm.put(vm, tokens[3]))) {
+                entries.add(new Entry(toWallTime(nanos), "api", tokens[3]));
+            }
+        } else if (VERBATIM_EVENTS.contains(tokens[2])) {
+            trackClockShift(toWallTime(nanos), tokens[2], tokens[3]);
+            entries.add(new Entry(toWallTime(nanos), tokens[1], tokens[2] + " " + tokens[3]));
+        }
+    }
+
+    private void trackClockShift(Instant at, String event, String fields) {
+        var id = fields.split(" ", 2)[0];
+        var matcher = CLOCK_FAULT.matcher(fields);
+        if (event.equals("begin") && matcher.find()) {
+            var offset =
+                    matcher.group(1).equals("ahead") ? LabCluster.CLOCK_JUMP : LabCluster.CLOCK_JUMP.negated();
+            shifts.put(id, new ClockShift(matcher.group(2), offset, at, Instant.MAX));
+        } else if (event.equals("off")) {
+            shifts.computeIfPresent(
+                    id, (_, shift) -> new ClockShift(shift.node(), shift.offset(), shift.from(), at));
+        }
+    }
+
+    /** Takes in a node's log. Lines without a time belong to the one before. */
+    private void addNodeLog(Path log) throws IOException {
+        var node = log.getFileName().toString().replace(LOG_SUFFIX, "");
+        var at = startTime;
+        try (var lines = Files.lines(log)) {
+            for (var line : (Iterable<String>) lines::iterator) {
+                if (line.startsWith(STACK_FRAME_PREFIX)) {
+                    continue;
+                }
+                var tokens = line.split(" ", 2);
+                var time = parseTime(tokens[0]).map(loggedTime -> correctClockShift(node, loggedTime));
+                at = time.orElse(at);
+                entries.add(
+                        new Entry(
+                                at,
+                                node,
+                                time.isPresent() && tokens.length > 1 ? tokens[1].strip() : line));
+            }
+        }
+    }
+
+    /**
+     * The time at the beginning of a line. A container's log has the engine's time, others that of
+     * their machine.
+     */
+    private static Optional<Instant> parseTime(String token) {
+        try {
+            return token.endsWith("Z")
+                    ? Optional.of(Instant.parse(token))
+                    : Optional.of(
+                            LocalDateTime.parse(token).atZone(ZoneId.systemDefault()).toInstant());
+        } catch (DateTimeParseException e) {
+            return Optional.empty();
+        }
+    }
+
+    private Instant correctClockShift(String node, Instant loggedTime) {
+        return shifts.values().stream()
+                .filter(shift -> shift.node().equals(node))
+                .filter(shift -> !loggedTime.minus(shift.offset()).isBefore(shift.from()))
+                .filter(shift -> !loggedTime.minus(shift.offset()).isAfter(shift.to()))
+                .findFirst()
+                .map(shift -> loggedTime.minus(shift.offset()))
+                .orElse(loggedTime);
+    }
+}

@@ -1,0 +1,96 @@
+package dev.belay.chaos;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.chaos.FaultSchedule.Role;
+import dev.belay.chaos.TargetCluster.Action;
+import dev.belay.lab.LabException;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Does what a schedule says: finds the node that has a role now, gives operators' orders itself.
+ */
+final class FaultInjector {
+    private final TargetCluster cluster;
+    private final Map<String, String> originalLevels = new ConcurrentHashMap<>();
+
+    private final Optional<DiskActions> diskActions;
+
+    FaultInjector(TargetCluster cluster, Optional<DiskActions> diskActions) {
+        this.diskActions = diskActions;
+        this.cluster = cluster;
+    }
+
+    /** The node that has a role now, or another one if nobody has it or it may not be hit. */
+    String nodeWithRole(Role role, String vm) {
+        var primary = vmField(vm, "primary");
+        var candidate =
+                switch (role) {
+                    case PRIMARY -> primary;
+                    case SECONDARY ->
+                            vmField(vm, "secondary")
+                                    .or(() ->
+                                            cluster.servers().stream()
+                                                    .filter(server ->
+                                                            !server.equals(primary.orElse("")))
+                                                    .findFirst());
+                    case LEADER ->
+                            cluster.get("/api/v1/health/ready")
+                                    .map(ready -> ready.path("journalLeader").asText());
+                    case WITNESS -> cluster.nodes().stream().reduce((_, last) -> last);
+                };
+        return candidate.filter(cluster.nodes()::contains)
+                .or(() -> primary)
+                .or(() -> cluster.nodes().stream().findFirst())
+                .orElse("");
+    }
+
+    private Optional<String> vmField(String vm, String field) {
+        return cluster.get("/api/v1/vms/" + vm)
+                .map(view -> view.path(field))
+                .filter(JsonNode::isTextual)
+                .map(JsonNode::asText);
+    }
+
+    /**
+     * Begins a fault, or gives an order.
+     *
+     * @throws LabException if it cannot be done now
+     * @throws InjectionFailedException if an order was refused, or nobody knows whether it was
+     */
+    Action inject(FaultKind kind, String vm, String node) {
+        return switch (kind) {
+            case VM_FORCED_STOP ->
+                    InjectionFailedException.attempt(
+                            () -> cluster.post("/api/v1/vms/" + vm + "/stop?kill=true"),
+                            () -> cluster.post("/api/v1/vms/" + vm + "/start"));
+            case VM_SHUTDOWN ->
+                    InjectionFailedException.attempt(
+                            () -> cluster.post("/api/v1/vms/" + vm + "/stop"),
+                            () -> cluster.post("/api/v1/vms/" + vm + "/start"));
+            case LEVEL_CHANGE -> {
+                // Two such orders may overlap, so the VM gets back the level that it had at first.
+                var level = originalLevels.computeIfAbsent(vm, _ -> vmField(vm, "level").orElseThrow());
+                yield InjectionFailedException.attempt(
+                        () -> setLevel(vm, level.equals("SYSTEM") ? "RESTART" : "SYSTEM"),
+                        () -> setLevel(vm, level));
+            }
+            case SWITCHOVER ->
+                    InjectionFailedException.attempt(
+                            () -> cluster.post("/api/v1/vms/" + vm + "/switchover"), () -> {});
+            case SNAPSHOT -> InjectionFailedException.attempt(() -> diskActions.orElseThrow().snapshot(vm), () -> {});
+            case BACKUP -> InjectionFailedException.attempt(() -> diskActions.orElseThrow().backUp(vm), () -> {});
+            case GROW_DISK -> InjectionFailedException.attempt(() -> diskActions.orElseThrow().grow(vm), () -> {});
+            case REVERT -> diskActions.orElseThrow().revert(vm);
+            case MAINTENANCE -> cluster.enterMaintenance(node);
+            default -> cluster.inject(kind, vm, node);
+        };
+    }
+
+    private void setLevel(String vm, String level) {
+        cluster.post(
+                "/api/v1/vms/%s/protect?level=%s".formatted(vm, level.toLowerCase(Locale.ROOT)));
+    }
+}

@@ -1,0 +1,170 @@
+package dev.belay.chaos;
+
+import dev.belay.chaos.GuestProtocol.Connection;
+import dev.belay.chaos.TargetCluster.Guest;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
+
+/**
+ * A client of a guest that notes each question and what became of it. After a loss it comes back on
+ * a new connection; no text is sent twice.
+ */
+final class RecordingClient implements AutoCloseable {
+    private static final long JOIN_TIMEOUT_MILLIS = 2_000;
+    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
+
+    private static final long RECONNECT_DELAY_MILLIS = 200;
+
+    /** What a client does. */
+    enum Workload {
+        /** Holds one connection and counts its replies. */
+        HOLDS(7, false, Duration.ofMillis(50)),
+        /** Comes anew each time, as strangers do. */
+        COMES(7, true, Duration.ofMillis(250)),
+        /** Writes lines to the guest's disk. */
+        WRITES(8, false, Duration.ofMillis(100)),
+        /** Asks which boot answers. */
+        LOOKS(9, true, Duration.ofMillis(500));
+
+        private final int port;
+        private final boolean connectsPerRequest;
+        private final Duration interval;
+
+        Workload(int port, boolean connectsPerRequest, Duration interval) {
+            this.port = port;
+            this.connectsPerRequest = connectsPerRequest;
+            this.interval = interval;
+        }
+
+        /** Where the test guest answers it. The judge knows by it what a reply means. */
+        int port() {
+            return port;
+        }
+    }
+
+    private final HistoryRecorder recorder;
+    private final String name;
+    private final Guest guest;
+    private final String location;
+    private final Workload workload;
+    private final Duration timeout;
+    private final BooleanSupplier enterNetwork;
+    private final Thread thread;
+    private volatile boolean closed;
+    private volatile Optional<Connection> currentConnection = Optional.empty();
+    private long requestCount;
+    private long connectionCount;
+
+    /**
+     * @param name no two clients have the same
+     * @param location {@code outside}, or the server in whose network it is
+     * @param timeout after which a reply is lost
+     * @param enterNetwork goes into that network; false: there is none now
+     */
+    RecordingClient(
+            HistoryRecorder recorder,
+            String name,
+            Guest guest,
+            String location,
+            Workload workload,
+            Duration timeout,
+            BooleanSupplier enterNetwork) {
+        this.recorder = recorder;
+        this.name = name;
+        this.guest = guest;
+        this.location = location;
+        this.workload = workload;
+        this.timeout = timeout;
+        this.enterNetwork = enterNetwork;
+        thread = Thread.ofPlatform().daemon().name(name).start(this::run);
+    }
+
+    /** Whether the guest says which boot it is, how long it is up and what it has answered. */
+    static boolean isTestGuest(String address) {
+        try (var connection = TestGuestProtocol.INSTANCE.connect(address, Workload.LOOKS, PROBE_TIMEOUT)) {
+            return connection.request("").matches("[0-9a-f-]{36} [0-9.]+ [0-9]+");
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    private void run() {
+        while (!closed) {
+            try {
+                if (enterNetwork.getAsBoolean()) {
+                    runConnection();
+                }
+                Thread.sleep(workload.connectsPerRequest ? workload.interval.toMillis() : RECONNECT_DELAY_MILLIS);
+            } catch (InterruptedException e) {
+                return;
+            }
+        }
+    }
+
+    private void runConnection() throws InterruptedException {
+        long connectNanos = System.nanoTime();
+        try (var connection = guest.protocol().connect(guest.address(), workload, timeout)) {
+            currentConnection = Optional.of(connection);
+            connectionCount++;
+            if (workload == Workload.LOOKS) {
+                // What counts is that nobody had asked before.
+                sendRequest(connectNanos, "?", connection);
+                return;
+            }
+            do {
+                sendRequest(System.nanoTime(), name + "-" + (requestCount + 1), connection);
+                if (!workload.connectsPerRequest) {
+                    Thread.sleep(workload.interval);
+                }
+            } while (!workload.connectsPerRequest && !closed);
+        } catch (IOException e) {
+            // Nobody is there, or the connection was lost. What was asked has been noted.
+        }
+    }
+
+    private void sendRequest(long startNanos, String text, Connection connection) throws IOException {
+        long id = ++requestCount;
+        recorder.record(
+                startNanos,
+                name,
+                "ask",
+                "id",
+                id,
+                "vm",
+                guest.name(),
+                "conn",
+                connectionCount,
+                "port",
+                workload.port,
+                "from",
+                location,
+                "text",
+                text);
+        try {
+            recorder.record(name, "got", "id", id, "text", connection.request(text));
+        } catch (IOException e) {
+            if (!closed) {
+                recorder.record(name, "lost", "id", id, "text", String.valueOf(e.getMessage()));
+            }
+            throw e;
+        }
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        try {
+            if (currentConnection.isPresent()) {
+                currentConnection.get().close();
+            }
+            thread.interrupt();
+            thread.join(JOIN_TIMEOUT_MILLIS);
+        } catch (IOException e) {
+            // The connection was closed already.
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,88 @@
+package dev.belay.chaos;
+
+import dev.belay.lab.LabException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.concurrent.CountDownLatch;
+
+/** A run that other processes can end: they find its process in its folder. */
+final class RunPidFile implements AutoCloseable {
+    private static final String FILE_NAME = "process";
+
+    private final Path file;
+    private final CountDownLatch closed = new CountDownLatch(1);
+
+    private RunPidFile(Path file) {
+        this.file = file;
+    }
+
+    /**
+     * @param onShutdown is called when somebody wants this process to end, which then waits for {@link
+     *     #close}
+     */
+    static RunPidFile create(Path directory, Runnable onShutdown) throws IOException {
+        Files.createDirectories(directory);
+        if (findProcess(directory).isPresent()) {
+            throw new LabException(
+                    "a run is already active in %s; stop it with --stop or choose another --out directory"
+                            .formatted(directory));
+        }
+        var pidFile = new RunPidFile(directory.resolve(FILE_NAME));
+        Files.writeString(pidFile.file, identityOf(ProcessHandle.current()));
+        Runtime.getRuntime()
+                .addShutdownHook(
+                        Thread.ofPlatform()
+                                .unstarted(() -> {
+                                    onShutdown.run();
+                                    pidFile.awaitClose();
+                                }));
+        return pidFile;
+    }
+
+    private void awaitClose() {
+        try {
+            closed.await();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** What stands in the file. The process's number alone may be another's by now. */
+    private static String identityOf(ProcessHandle process) {
+        return process.pid() + " " + process.info().startInstant().orElseThrow();
+    }
+
+    /**
+     * Ends the run in this folder. Returns once it has ended, and mended all.
+     *
+     * @return false if there is none
+     */
+    static boolean stopRun(Path directory) throws IOException {
+        var process = findProcess(directory);
+        process.ifPresent(handle -> {
+            handle.destroy();
+            handle.onExit().join();
+        });
+        return process.isPresent();
+    }
+
+    private static Optional<ProcessHandle> findProcess(Path directory) throws IOException {
+        var file = directory.resolve(FILE_NAME);
+        if (!Files.exists(file)) {
+            return Optional.empty();
+        }
+        var text = Files.readString(file);
+        return Optional.of(text.split(" ", 2)[0])
+                .filter(pid -> pid.matches("[0-9]{1,9}"))
+                .flatMap(pid -> ProcessHandle.of(Long.parseLong(pid)))
+                .filter(handle -> identityOf(handle).equals(text));
+    }
+
+    @Override
+    public void close() throws IOException {
+        closed.countDown();
+        Files.deleteIfExists(file);
+    }
+}

@@ -1,0 +1,114 @@
+package dev.belay.chaos;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.lab.LabException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** Notes what the cluster says of each VM, again and again. */
+final class VmStatusPoller implements AutoCloseable {
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
+
+    /**
+     * @param sinceNanos when the cluster began to say so, in ns
+     */
+    record Status(String state, String protection, long sinceNanos) {
+        boolean isProtected() {
+            return protection.equals("PROTECTED");
+        }
+    }
+
+    private final HistoryRecorder recorder;
+    private final TargetCluster cluster;
+    private final List<String> vms;
+    private final Map<String, Status> latestByVm = new ConcurrentHashMap<>();
+    private final Thread thread;
+
+    VmStatusPoller(HistoryRecorder recorder, TargetCluster cluster, List<String> vms) {
+        this.recorder = recorder;
+        this.cluster = cluster;
+        this.vms = List.copyOf(vms);
+        thread = Thread.ofPlatform().daemon().name("claims").start(this::run);
+    }
+
+    private void run() {
+        while (!Thread.currentThread().isInterrupted()) {
+            try {
+                Thread.sleep(POLL_INTERVAL);
+                cluster.get("/api/v1/vms").ifPresent(this::recordStatuses);
+            } catch (LabException e) {
+                // No node takes questions now.
+                latestByVm.clear();
+            } catch (InterruptedException e) {
+                return;
+            }
+        }
+    }
+
+    private void recordStatuses(JsonNode views) {
+        for (var view : views) {
+            var vm = view.path("name").asText();
+            if (!vms.contains(vm)) {
+                continue;
+            }
+            if (!view.path("current").asBoolean(true)) {
+                // This is only what a node that is cut off last knew.
+                latestByVm.remove(vm);
+                continue;
+            }
+            var state = view.path("state").asText();
+            var protection = view.path("protection").asText();
+            recorder.record(
+                    "api",
+                    "claim",
+                    "vm",
+                    vm,
+                    "level",
+                    view.path("level").asText(),
+                    "protection",
+                    protection,
+                    "state",
+                    state,
+                    "on",
+                    view.path("primary").asText());
+            latestByVm.compute(
+                    vm,
+                    (_, status) ->
+                            status != null
+                                            && status.state().equals(state)
+                                            && status.protection().equals(protection)
+                                    ? status
+                                    : new Status(state, protection, System.nanoTime()));
+        }
+    }
+
+    /** Makes {@link #allProtectedFor} depend on later answers only. */
+    void reset() {
+        latestByVm.clear();
+    }
+
+    boolean isInState(String vm, List<String> states) {
+        var status = latestByVm.get(vm);
+        return status != null && states.contains(status.state());
+    }
+
+    /** Whether all VMs are protected, and have been for that long. */
+    boolean allProtectedFor(Duration duration) {
+        var cutoff = System.nanoTime() - duration.toNanos();
+        return vms.stream()
+                .map(latestByVm::get)
+                .allMatch(status -> status != null && status.isProtected() && status.sinceNanos() < cutoff);
+    }
+
+    @Override
+    public void close() {
+        thread.interrupt();
+        try {
+            thread.join();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,78 @@
+package dev.belay.explore;
+
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.explore.Step.Verb;
+import java.util.ArrayList;
+import java.util.List;
+
+/** What {@link EnabledSteps} has besides when VMs run on two servers. */
+final class EnabledPairSteps {
+    private EnabledPairSteps() {}
+
+    static List<Step> normalSteps(World world) {
+        var steps = new ArrayList<Step>();
+        for (var server : world.servers) {
+            for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
+                steps.add(Step.of(Verb.NOTICE, server.index, i));
+                boolean writeMayStayUnacknowledged =
+                        !server.hypervisor.isActive(world, server.hypervisor.qemus.get(i))
+                                || server.hypervisor.qemus.get(i).role().isPrimary()
+                                || server.hypervisor.qemus.get(i).role().waitsForMirror();
+                if (writeMayStayUnacknowledged) {
+                    steps.add(Step.of(Verb.WRITE, server.index, i));
+                }
+                steps.add(Step.of(Verb.WRITE, server.index, i, 1));
+            }
+        }
+        for (var link : world.cutLinks) {
+            steps.add(Step.of(Verb.MEND_WIRE, link.first(), link.second()));
+        }
+        return steps;
+    }
+
+    static List<Step> faults(World world) {
+        var steps = new ArrayList<Step>();
+        for (var server : world.servers) {
+            for (int other = server.index + 1; other < world.servers.length; other++) {
+                steps.add(Step.of(Verb.CUT_WIRE, server.index, other));
+            }
+            for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
+                steps.add(Step.of(Verb.NOTICE, server.index, i, 1));
+            }
+            // Of two servers and a witness no two are without a quorum together.
+            if (world.servers.length > 2) {
+                steps.add(Step.of(Verb.ISLAND, server.nodeIndex()));
+                steps.add(Step.of(Verb.ISLAND, server.nodeIndex(), 1));
+            }
+        }
+        return steps;
+    }
+
+    /** Whether something is unanswered, not as it is believed to be, or not as it is wanted. */
+    static boolean needsRetry(World world, VmState state) {
+        return switch (state) {
+            case VmState.Absent _, VmState.Stopped _ -> false;
+            case VmState.Lockstep pair ->
+                    !pair.vm().terminatingReplicas().isEmpty() || !areReplicasHealthy(world, state);
+            case VmState.Running running ->
+                    !running.vm().terminatingReplicas().isEmpty() || !areReplicasHealthy(world, state);
+            default -> true;
+        };
+    }
+
+    private static boolean areReplicasHealthy(World world, VmState state) {
+        var runRights = new ArrayList<>(RunRights.current(state).stream().toList());
+        RunRights.secondary(state).ifPresent(runRights::add);
+        for (var runRight : runRights) {
+            int serverIndex = world.config.serverIndex(runRight.server());
+            var server = world.servers[serverIndex];
+            if (!server.hypervisor.isRunning(runRight)
+                    || server.hasProblem(runRight)
+                    || !world.journal.mayGrant(serverIndex, runRight.incarnation())) {
+                return false;
+            }
+        }
+        return true;
+    }
+}

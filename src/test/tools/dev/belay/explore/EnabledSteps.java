@@ -1,0 +1,304 @@
+package dev.belay.explore;
+
+import dev.belay.decision.Component.Health;
+import dev.belay.decision.server.IncarnationState;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.explore.EntityRuntime.AppendOutcome;
+import dev.belay.explore.Step.Verb;
+import dev.belay.explore.World.JvmState;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+
+/**
+ * All that can happen next in a world, for the search that leaves nothing out. Left out is only
+ * what would change nothing now: a question of which all know the answer. A message is not lost as
+ * a step: it is as if it never arrived.
+ */
+final class EnabledSteps {
+    private final World world;
+    private final List<Step> steps = new ArrayList<>();
+
+    private EnabledSteps(World world) {
+        this.world = world;
+    }
+
+    static List<Step> of(World world) {
+        var enabled = new EnabledSteps(world);
+        enabled.addNormalSteps();
+        if (world.faultBudget > 0) {
+            enabled.addFaults();
+        }
+        return enabled.steps;
+    }
+
+    /** Whether it takes away from what a search may still break. */
+    static boolean isFault(Step step) {
+        return switch (step.verb()) {
+            case TICK,
+                    TIMER,
+                    HEAR,
+                    RETRY,
+                    LOOK,
+                    ASK,
+                    RENEW,
+                    CATCH_UP,
+                    START,
+                    THAW,
+                    POWER_ON,
+                    MEND,
+                    RESUME,
+                    CONTINUE_QEMU,
+                    CONTINUE_LEASH,
+                    WRITE,
+                    MEND_WIRE,
+                    LIMIT,
+                    ACTIVATE,
+                    ARM ->
+                    false;
+            case LISTEN, NOTICE -> step.c() != 0;
+            case RELEASE, CONFIRM_OFF -> false;
+            case MEMORY_IS -> step.b() != Health.HEALTHY.ordinal();
+            case DELIVER -> step.b() != 0 || step.c() != 0;
+            case WORK -> step.c() != 0;
+            case AGENT -> step.b() == 2;
+            case RECOVER -> false;
+            case DOUBLE,
+                    LOSE,
+                    STOP,
+                    MISS,
+                    LEAVE,
+                    CRASH,
+                    FREEZE,
+                    POWER_OFF,
+                    SUSPEND,
+                    CUT,
+                    STOP_QEMU,
+                    KILL_QEMU,
+                    STOP_LEASH,
+                    KILL_LEASH,
+                    PANIC,
+                    DISK_FAILS,
+                    POWERS_OFF,
+                    SLIP,
+                    REQUEST,
+                    CUT_WIRE,
+                    ISLAND,
+                    MAINTAIN,
+                    LEASE_IS,
+                    DISARM ->
+                    true;
+        };
+    }
+
+    private void add(Verb verb, int... args) {
+        steps.add(Step.of(verb, args));
+    }
+
+    private void addNormalSteps() {
+        add(Verb.TICK);
+        for (var envelope : world.network) {
+            if (world.isDeliverable(envelope)) {
+                add(Verb.DELIVER, envelope.id());
+            }
+        }
+        if (world.isViewStale()) {
+            add(Verb.LOOK);
+        }
+        for (int entityIndex = 0; entityIndex < world.entityCount(); entityIndex++) {
+            int instanceCount = world.instanceCount(world.entityId(entityIndex));
+            if (instanceCount == 0) {
+                add(Verb.RECOVER, entityIndex, 0);
+            }
+            for (int instance = 0; instance < instanceCount; instance++) {
+                if (needsRetry(entityIndex, instance)) {
+                    add(Verb.RETRY, entityIndex, instance);
+                }
+                var entity = Objects.requireNonNull(world.instance(world.entityId(entityIndex), instance));
+                for (int timer = 0; timer < entity.timers.size(); timer++) {
+                    add(Verb.TIMER, entityIndex, instance, timer);
+                }
+            }
+        }
+        for (var server : world.servers) {
+            int serverIndex = server.index;
+            if (!isAdmitted(server)) {
+                add(Verb.ASK, serverIndex);
+            }
+            if (server.leaseExpiry - server.clock(world) < server.leaseTicks
+                    && !hasLeaseReplyInFlight(serverIndex)) {
+                add(Verb.RENEW, serverIndex);
+            }
+            for (int workIndex = 0; workIndex < server.pendingWork.size(); workIndex++) {
+                add(Verb.WORK, serverIndex, workIndex, 0);
+            }
+            add(Verb.HEAR, serverIndex);
+            add(Verb.POWER_ON, serverIndex);
+            add(Verb.CONFIRM_OFF, serverIndex);
+            if (world.maintenance(serverIndex).isPresent()) {
+                add(Verb.ACTIVATE, serverIndex);
+            }
+            if (world.memoryHealth(serverIndex) != Health.HEALTHY) {
+                add(Verb.MEMORY_IS, serverIndex, Health.HEALTHY.ordinal());
+            }
+            boolean hasStoppedQemu = false;
+            for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
+                var qemu = server.hypervisor.qemus.get(i);
+                hasStoppedQemu |= qemu.isStopped();
+                if (qemu.watchdog() == QemuModel.WatchdogState.STOPPED) {
+                    add(Verb.CONTINUE_LEASH, serverIndex, i);
+                }
+                if (qemu.suspended() || (qemu.paused() && !world.config.isEnabled(Rule.STAYS_PAUSED))) {
+                    add(Verb.CONTINUE_QEMU, serverIndex, i);
+                }
+            }
+            if (hasStoppedQemu && world.jvmStates[server.nodeIndex()] == JvmState.PAUSED) {
+                add(Verb.RESUME, serverIndex);
+            }
+        }
+        for (int node = 0; node < world.jvmStates.length; node++) {
+            add(Verb.START, node);
+            add(Verb.THAW, node);
+            add(Verb.MEND, node);
+        }
+        for (int call = 0; call < world.fenceAgentCalls.size(); call++) {
+            add(Verb.AGENT, call, 0);
+            add(Verb.AGENT, call, 1);
+        }
+        if (world.disarmPeriod.isPresent()) {
+            add(Verb.ARM);
+        }
+        if (!world.config.isEnabled(Rule.FRESH_GRANTS)) {
+            add(Verb.CATCH_UP);
+        }
+        if (world.config.hasPairs()) {
+            steps.addAll(EnabledPairSteps.normalSteps(world));
+        }
+    }
+
+    private boolean isAdmitted(ServerModel server) {
+        return server.incarnationState instanceof IncarnationState.Serving(var incarnation)
+                && world.journal.mayGrant(server.index, incarnation);
+    }
+
+    private boolean hasLeaseReplyInFlight(int serverIndex) {
+        for (var envelope : world.network) {
+            if (envelope.message() instanceof Message.LeaseReply reply
+                    && reply.server() == serverIndex) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Whether something is unanswered, or not as it is believed to be. */
+    private boolean needsRetry(int entityIndex, int instance) {
+        var entityId = world.entityId(entityIndex);
+        var entity = Objects.requireNonNull(world.instance(entityId, instance));
+        if (world.viewSequenceNrs[entityIndex] > entity.sequenceNr) {
+            return true;
+        }
+        if (world.config.hasPairs() && entity.state instanceof VmState vm) {
+            return EnabledPairSteps.needsRetry(world, vm);
+        }
+        if (!(entity.state instanceof VmState.Running(_, var runRight))) {
+            return entityId.isVm()
+                    && !(entity.state instanceof VmState.Stopped
+                            || entity.state instanceof VmState.Absent);
+        }
+        int serverIndex = world.config.serverIndex(runRight.server());
+        return !world.servers[serverIndex].hypervisor.isRunning(runRight)
+                || !world.journal.mayGrant(serverIndex, runRight.incarnation());
+    }
+
+    private void addFaults() {
+        for (var envelope : world.network) {
+            if (world.isDeliverable(envelope)) {
+                add(Verb.DOUBLE, envelope.id());
+                if (envelope.message() instanceof Message.ToVm
+                        || envelope.message() instanceof Message.ToServer) {
+                    for (var outcome : List.of(AppendOutcome.REQUEST_LOST, AppendOutcome.REPLY_LOST, AppendOutcome.DELAYED)) {
+                        add(Verb.DELIVER, envelope.id(), outcome.ordinal());
+                    }
+                    add(Verb.DELIVER, envelope.id(), 0, 1);
+                }
+            }
+        }
+        for (int entityIndex = 0; entityIndex < world.entityCount(); entityIndex++) {
+            if (world.instanceCount(world.entityId(entityIndex)) == 1) {
+                for (int node = 0; node < world.jvmStates.length; node++) {
+                    add(Verb.RECOVER, entityIndex, node);
+                }
+            }
+            add(Verb.STOP, entityIndex, 0);
+        }
+        for (int vm = 0; vm < world.config.vms().size(); vm++) {
+            for (var request : VmRequestKind.values()) {
+                if (request != VmRequestKind.CREATE && (world.config.hasPairs() || !request.requiresPairs())) {
+                    add(Verb.REQUEST, vm, request.ordinal());
+                }
+            }
+        }
+        for (int node = 0; node < world.jvmStates.length; node++) {
+            add(Verb.CRASH, node);
+            add(Verb.FREEZE, node);
+            for (int direction = 1; direction <= 3 && node > 0; direction++) {
+                add(Verb.CUT, node, direction);
+            }
+            // A waiter's clock that runs fast, and a leash's that runs slow.
+            add(Verb.SLIP, node, node == 0 ? 1 : -1);
+        }
+        for (var server : world.servers) {
+            addServerFaults(server);
+        }
+        if (world.config.hasOperator()) {
+            add(Verb.DISARM);
+        }
+        if (world.config.hasPairs()) {
+            steps.addAll(EnabledPairSteps.faults(world));
+        }
+        if (!world.config.isEnabled(Rule.HONEST_AGENT)) {
+            for (int call = 0; call < world.fenceAgentCalls.size(); call++) {
+                add(Verb.AGENT, call, 2);
+            }
+        }
+    }
+
+    private void addServerFaults(ServerModel server) {
+        int serverIndex = server.index;
+        add(Verb.MISS, serverIndex, 0, 0);
+        add(Verb.MISS, serverIndex, 0, AppendOutcome.DELAYED.ordinal());
+        add(Verb.POWER_OFF, serverIndex);
+        add(Verb.LEAVE, serverIndex);
+        if (world.config.hasOperator()) {
+            add(Verb.LEASE_IS, serverIndex, 0);
+            add(Verb.LEASE_IS, serverIndex, 1);
+        }
+        if (world.config.allowsMaintenance()) {
+            add(Verb.MAINTAIN, serverIndex);
+            add(Verb.MEMORY_IS, serverIndex, Health.FAILED.ordinal());
+        }
+        for (int workIndex = 0; workIndex < server.pendingWork.size(); workIndex++) {
+            if (!(server.pendingWork.get(workIndex) instanceof PendingWork.Notify)) {
+                add(Verb.WORK, serverIndex, workIndex, 1);
+            }
+            if (server.pendingWork.get(workIndex).canFailPartially()) {
+                add(Verb.WORK, serverIndex, workIndex, 2);
+            }
+        }
+        int replicaCount = server.hypervisor.qemus.size();
+        if (replicaCount > 0) {
+            add(Verb.SUSPEND, serverIndex);
+        }
+        for (int i = 0; i < replicaCount; i++) {
+            add(Verb.STOP_QEMU, serverIndex, i);
+            add(Verb.KILL_QEMU, serverIndex, i);
+            add(Verb.STOP_LEASH, serverIndex, i);
+            if (!world.config.isEnabled(Rule.LEASH)) {
+                add(Verb.KILL_LEASH, serverIndex, i);
+            }
+            add(Verb.PANIC, serverIndex, i);
+            add(Verb.DISK_FAILS, serverIndex, i);
+        }
+    }
+}

@@ -1,0 +1,472 @@
+package dev.belay.explore;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.FencingProof;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.replica.ReplicaInput;
+import dev.belay.decision.server.IncarnationInput;
+import dev.belay.decision.server.ServerAction;
+import dev.belay.decision.server.ServerEvent;
+import dev.belay.decision.server.ServerEventApplier;
+import dev.belay.decision.server.ServerInput;
+import dev.belay.decision.server.ServerStateMachine;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.fit.UnreachablePairs;
+import dev.belay.decision.vm.life.VmDecisionContext;
+import dev.belay.decision.vm.life.VmStateMachine;
+import dev.belay.decision.vm.life.VmPendingActions;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmEventHandler;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.explore.Message.EntityId;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/** The entities of a world: the shells of {@link VmStateMachine} and {@link ServerStateMachine}. */
+final class EntityRuntime {
+    /** What becomes of the append that a decision asks for. */
+    enum AppendOutcome {
+        COMMITTED,
+        /** It never reaches the journal; the writer gives up. */
+        REQUEST_LOST,
+        /** It is stored, but the answer is lost; the writer gives up. */
+        REPLY_LOST,
+        /** The writer gives up, and it may be stored later. */
+        DELAYED
+    }
+
+    /** What lasts an hour there lasts a minute here. */
+    private static final Duration LONG_TIMER = Duration.ofMinutes(1);
+
+    /** Ticks after which an agent is called for silence alone. */
+    private static final int FENCE_AGENT_DELAY_TICKS = 2;
+
+    private final World world;
+    private final WorldConfig config;
+
+    EntityRuntime(World world) {
+        this.world = world;
+        this.config = world.config;
+    }
+
+    void deliver(EntityInstance entity, Object input, AppendOutcome outcome) {
+        if (entity.entityId.isVm()) {
+            var state = world.journal.stateSeenByEntity(entity.entityId.index(), (VmState) entity.state);
+            var context = new VmDecisionContext(world.wallTime(), world.nodeName(entity.node), world.view);
+            switch (VmStateMachine.decide(state, context, adjustFencingProof((VmInput) input))) {
+                case Decision.Accepted<VmEvent, VmAction>(var events, var actions) ->
+                        persistAndAct(entity, input, List.copyOf(events), actions, outcome);
+                case Decision.Ignored<VmEvent, VmAction> _ -> {}
+                case Decision.Rejected<VmEvent, VmAction>(_, var reason) ->
+                        world.trace(() -> world.name(entity.entityId) + ": rejected: " + reason);
+            }
+        } else {
+            var state = (ServerState) entity.state;
+            var name = config.servers().get(entity.entityId.index());
+            if (ServerStateMachine.decide(name, state, world.wallTime(), (ServerInput) input)
+                    instanceof
+                    Decision.Accepted<ServerEvent, ServerAction>(var events, var actions)) {
+                persistAndAct(entity, input, List.copyOf(events), actions, outcome);
+            }
+        }
+    }
+
+    /** As an arbiter takes it that does not heed {@link Rule#LEASE_PROOF_OF_A_PAIR}. */
+    private VmInput adjustFencingProof(VmInput input) {
+        return input instanceof VmInput.FenceProved(var server, var incarnation, var proof)
+                        && !config.isEnabled(Rule.LEASE_PROOF_OF_A_PAIR)
+                ? new VmInput.FenceProved(
+                        server,
+                        incarnation,
+                        new FencingProof(FencingProof.Kind.CLEANED, proof.detail(), proof.at()))
+                : input;
+    }
+
+    private void persistAndAct(
+            EntityInstance entity, Object input, List<Object> events, List<?> actions, AppendOutcome requestedOutcome) {
+        if (events.isEmpty()) {
+            actions.forEach(action -> execute(entity, action));
+            return;
+        }
+        boolean actsBeforeCommit = !config.isEnabled(Rule.STORE_FIRST);
+        if (actsBeforeCommit) {
+            actions.forEach(action -> execute(entity, action));
+        }
+        var outcome = requestedOutcome == AppendOutcome.COMMITTED && !world.reachesQuorum(entity.node) ? AppendOutcome.REQUEST_LOST : requestedOutcome;
+        if (outcome == AppendOutcome.REQUEST_LOST || outcome == AppendOutcome.DELAYED) {
+            if (outcome == AppendOutcome.DELAYED) {
+                world.send(entity.node, new Message.LateAppend(entity.entityId, entity.sequenceNr, events));
+            }
+            stopEntity(entity, input, "no response from the cluster log");
+            return;
+        }
+        var rejection = world.journal.append(entity.entityId, entity.sequenceNr, events);
+        if (rejection != null) {
+            stopEntity(entity, input, rejection);
+            return;
+        }
+        if (outcome == AppendOutcome.REPLY_LOST) {
+            stopEntity(entity, input, "the cluster log's response was lost");
+            return;
+        }
+        var before = entity.state;
+        for (var event : events) {
+            entity.state =
+                    entity.entityId.isVm()
+                            ? VmEventHandler.apply((VmState) entity.state, (VmEvent) event)
+                            : ServerEventApplier.apply((ServerState) entity.state, (ServerEvent) event);
+            entity.sequenceNr++;
+            if (event instanceof ServerEvent.ServerAdmitted) {
+                world.unreachableSince[entity.entityId.index()] = -1;
+            }
+        }
+        checkReplay(entity);
+        world.trace(() ->
+                "%s: %s: %s"
+                        .formatted(
+                                world.name(entity.entityId),
+                                TraceFormat.describe(input),
+                                TraceFormat.transition(before, entity.state)));
+        if (!actsBeforeCommit) {
+            actions.forEach(action -> execute(entity, action));
+        }
+        events.forEach(event -> executeUnsafeActions(entity, event));
+    }
+
+    /** What a wrong arbiter does besides. */
+    private void executeUnsafeActions(EntityInstance entity, Object event) {
+        switch (event) {
+            case VmEvent.SoloGranted(_, var winner, var loser, _)
+                    when !config.isEnabled(Rule.ONE_GOES_ON) ->
+                    execute(entity, new VmAction.GoSolo(loser, winner));
+            case VmEvent.PairAborted(_, var primary, var secondary, _, _)
+                    when !config.isEnabled(Rule.LOCKSTEP_BEFORE_PROMOTION) ->
+                    execute(entity, new VmAction.GoSolo(secondary, primary));
+            default -> {}
+        }
+    }
+
+    /** An entity that knows all events is as if it had read them. */
+    private void checkReplay(EntityInstance entity) {
+        if (entity.sequenceNr == world.journal.sequenceNr(entity.entityId)
+                && !entity.state.equals(world.journal.state(entity.entityId))) {
+            throw new InvariantViolationException(
+                    "replay mismatch: %s is %s but the cluster log has %s"
+                            .formatted(
+                                    world.name(entity.entityId),
+                                    entity.state,
+                                    world.journal.state(entity.entityId)));
+        }
+    }
+
+    private void stopEntity(EntityInstance entity, Object input, String reason) {
+        world.trace(() ->
+                "%s: %s: stops: %s"
+                        .formatted(
+                                world.name(entity.entityId),
+                                input instanceof String ? input : TraceFormat.describe(input),
+                                reason));
+        world.entities.remove(entity);
+    }
+
+    // ---- up and again
+
+    void recover(EntityId entityId, int node) {
+        var entity = new EntityInstance(entityId, node, world.journal.state(entityId), world.journal.sequenceNr(entityId));
+        world.entities.add(entity);
+        // One that does not exist is looked for every second.
+        if (!(entity.state instanceof VmState.Absent)) {
+            world.trace(() ->
+                    "%s: comes up on %s in %s"
+                            .formatted(
+                                    world.name(entityId),
+                                    world.nodeName(node),
+                                    TraceFormat.state(entity.state)));
+        }
+        resendPendingActions(entity);
+    }
+
+    private void resendPendingActions(EntityInstance entity) {
+        if (entity.entityId.isVm()) {
+            VmPendingActions.pendingActions((VmState) entity.state, () -> world.view)
+                    .forEach(action -> execute(entity, action));
+        } else {
+            ServerStateMachine.pendingActions((ServerState) entity.state)
+                    .forEach(action -> execute(entity, action));
+        }
+    }
+
+    void retry(EntityInstance entity) {
+        if (world.viewSequenceNrs[world.entityIndex(entity.entityId)] > entity.sequenceNr) {
+            stopEntity(entity, "Tick", "another coordinator has written to the cluster log");
+        } else if (entity.entityId.isVm() && entity.state instanceof VmState.Absent) {
+            world.entities.remove(entity);
+        } else if (entity.entityId.isVm()) {
+            resendPendingActions(entity);
+            deliver(entity, new VmInput.Tick(), AppendOutcome.COMMITTED);
+        }
+    }
+
+    /** The arbiter misses a server, rightly or not. */
+    void onServerUnreachable(EntityInstance entity, AppendOutcome outcome) {
+        int server = entity.entityId.index();
+        var live = ServerState.live((ServerState) entity.state);
+        if (live.isEmpty()) {
+            return;
+        }
+        if (world.unreachableSince[server] < 0) {
+            world.unreachableSince[server] = world.clocks[entity.node];
+        }
+        reportLoss(entity, live.get(), loss -> deliver(entity, loss, outcome));
+    }
+
+    /** It answers its arbiter. False: it does not care. */
+    boolean onServerResponded(EntityInstance entity) {
+        if (!(entity.state instanceof ServerState.Suspect suspect)) {
+            return false;
+        }
+        world.unreachableSince[entity.entityId.index()] = -1;
+        if (config.isEnabled(Rule.HEARD_ENDS_DOUBT)) {
+            deliver(entity, new ServerInput.Responded(suspect.server().incarnation()), AppendOutcome.COMMITTED);
+        }
+        entity.hasIgnoredResponse = entity.state instanceof ServerState.Suspect;
+        return true;
+    }
+
+    /**
+     * What was waited for is over; at a lease the arbiter looks once more, and may look wrongly.
+     *
+     * @throws InvariantViolationException it fences whom it has heard
+     */
+    void onTimer(EntityInstance entity, Object input) {
+        if (!(input instanceof ServerInput.LeaseExpired(var incarnation, var timerSuspicionId, var detail, _))
+                || !(entity.state instanceof ServerState.Suspect state)) {
+            deliver(entity, input, AppendOutcome.COMMITTED);
+            return;
+        }
+        long suspicionId = config.isEnabled(Rule.DOUBTS_HAVE_NUMBERS) ? timerSuspicionId : state.suspicionId();
+        reportLoss(
+                entity,
+                state.live(),
+                loss ->
+                        deliver(
+                                entity,
+                                new ServerInput.LeaseExpired(
+                                        incarnation, suspicionId, detail, Optional.of(loss)),
+                                AppendOutcome.COMMITTED));
+        if (entity.hasIgnoredResponse && entity.state instanceof ServerState.Fenced fenced) {
+            throw new InvariantViolationException(
+                    "%s is fenced although its coordinator can reach it"
+                            .formatted(fenced.server().name()));
+        }
+    }
+
+    /** At once where its process is refused, and with an agent after some time. */
+    private ServerInput.FencingMode fencingMode(EntityInstance entity) {
+        int server = entity.entityId.index();
+        boolean connectionRefused =
+                world.servers[server].poweredOn && world.jvmStates[server + 1] == World.JvmState.DOWN;
+        int unreachableTicks = world.clocks[entity.node] - world.unreachableSince[server];
+        if (connectionRefused || (config.hasFenceAgents() && unreachableTicks >= FENCE_AGENT_DELAY_TICKS)) {
+            return ServerInput.FencingMode.AT_ONCE;
+        }
+        return config.hasPairs()
+                ? ServerInput.FencingMode.POWER_OFF_AFTER_LEASE_EXPIRY
+                : ServerInput.FencingMode.AFTER_LEASE_EXPIRY;
+    }
+
+    /**
+     * @throws InvariantViolationException it is fenced although most servers are gone
+     */
+    private void reportLoss(EntityInstance entity, ServerState.Live live, Consumer<ServerInput.Lost> handler) {
+        int server = entity.entityId.index();
+        int serverCount = 0;
+        int lostCount = 1;
+        for (int i = 0; i < config.servers().size(); i++) {
+            if (!(world.journal.server(i) instanceof ServerState.Unknown)) {
+                serverCount++;
+                if (i != server && (!world.isRunning(i + 1) || world.isIsolated(i + 1))) {
+                    lostCount++;
+                }
+            }
+        }
+        boolean mustSuspendFencing = lostCount >= 2 && lostCount * 2 > serverCount;
+        int reportedLostCount = config.isEnabled(Rule.FREEZE) ? lostCount : 1;
+        var incarnation = live.server().incarnation();
+        boolean wasLive = ServerState.live(world.journal.server(server)).isPresent();
+        handler.accept(
+                new ServerInput.Lost(
+                        incarnation,
+                        List.of(),
+                        reportedLostCount,
+                        serverCount,
+                        world.disarmPeriod.isEmpty(),
+                        UnreachablePairs.hostsOnlyUnreachablePairs(live, vm -> world.journal.vm(config.vmIndex(vm)), this::isUnreachable),
+                        fencingMode(entity),
+                        entity.sequenceNr + 1));
+        if (mustSuspendFencing && wasLive && ServerState.live(world.journal.server(server)).isEmpty()) {
+            throw new InvariantViolationException(
+                    "%s is fenced although %d of %d servers vanished at once"
+                            .formatted(config.servers().get(server), lostCount, serverCount));
+        }
+    }
+
+    private boolean isUnreachable(RunRight replica) {
+        int server = config.serverIndex(replica.server());
+        return (!world.isRunning(server + 1) || world.isIsolated(server + 1))
+                && world.journal.latestIncarnation(server).equals(replica.incarnation());
+    }
+
+    // ---- actions
+
+    private void execute(EntityInstance entity, Object action) {
+        if (action instanceof VmAction vmAction) {
+            execute(entity, vmAction);
+        } else {
+            execute(entity, (ServerAction) action);
+        }
+    }
+
+    private void execute(EntityInstance entity, VmAction action) {
+        int vm = entity.entityId.index();
+        var name = config.vms().get(vm);
+        switch (action) {
+            case VmAction.Reserve(var server, var epoch, var memoryMiB) ->
+                    sendToServer(entity, server, new ServerInput.Reserve(name, epoch, memoryMiB));
+            case VmAction.Release(var server, var upTo) ->
+                    sendToServer(entity, server, new ServerInput.Release(name, upTo));
+            case VmAction.CheckIncarnation(var server, var incarnation) ->
+                    sendToServer(entity, server, new ServerInput.QueryIncarnationStatus(name, incarnation));
+            case VmAction.AwaitSync(var secondary, var primary)
+                    when !config.isEnabled(Rule.SEEN_AT_BOTH) ->
+                    world.send(
+                            entity.node,
+                            new Message.ToVm(vm, new VmInput.SyncConfirmed(primary, secondary)));
+            case VmAction.ReplicaCommand command ->
+                    world.send(
+                            entity.node,
+                            new Message.CommandToNode(config.serverIndex(command.runRight().server()), command));
+            case VmAction.ScheduleBackOffEnd(var delay, var epoch) ->
+                    startTimer(entity, action, new VmInput.BackOffElapsed(epoch), delay);
+            case VmAction.ScheduleSyncTimeout(var timeout, var secondary) ->
+                    startTimer(entity, action, new VmInput.SyncTimedOut(secondary), timeout);
+            case VmAction.ScheduleHandOver(var timeout, var primary, var secondary, var userRequested) ->
+                    startTimer(entity, action, new VmInput.HandOver(primary, secondary, userRequested), timeout);
+            case VmAction.ScheduleVouchExpiry(var peer) ->
+                    entity.startTimer(
+                            action,
+                            new VmInput.PeerVouchExpired(peer),
+                            world.clocks[entity.node] + config.leaseWaitTicks());
+            case VmAction.SchedulePriorityTimeout(var timeout, var epoch) ->
+                    startTimer(entity, action, new VmInput.PriorityWaitElapsed(epoch), timeout);
+            case VmAction.ScheduleStabilized(var delay, var epoch) ->
+                    startTimer(entity, action, new VmInput.Stabilized(epoch), delay);
+        }
+    }
+
+    private void sendToServer(EntityInstance entity, ServerName server, ServerInput input) {
+        world.send(entity.node, new Message.ToServer(config.serverIndex(server), input));
+    }
+
+    private void startTimer(EntityInstance entity, Object key, Object input, Duration delay) {
+        int ticks = Math.max(1, (int) delay.toSeconds() * config.ticksPerSecond());
+        entity.startTimer(key, input, world.clocks[entity.node] + ticks);
+    }
+
+    private void execute(EntityInstance entity, ServerAction action) {
+        int server = entity.entityId.index();
+        switch (action) {
+            case ServerAction.NotifyAdmitted(var admitted) ->
+                    world.send(entity.node, new Message.Welcome(server, admitted));
+            case ServerAction.RequestCleanup(_, var upTo, var fenced) ->
+                    sendToNode(entity, new IncarnationInput.CleanUp(upTo, fenced));
+            case ServerAction.AwaitLeaseExpiry leaseWait -> awaitLeaseExpiry(entity, leaseWait);
+            case ServerAction.CallFenceAgent(_, var incarnation) -> {
+                if (config.hasFenceAgents() && !entity.fenceAgentCalledFor.equals(incarnation)) {
+                    entity.fenceAgentCalledFor = incarnation;
+                    world.fenceAgentCalls.add(new World.FenceAgentCall(server, incarnation, false));
+                }
+            }
+            case ServerAction.CancelFenceAgent _ ->
+                    world.fenceAgentCalls.removeIf(call -> call.server() == server && !call.confirmedEarly());
+            case ServerAction.ScheduleFailureExpiry(var failureNumber) ->
+                    startTimer(entity, action, new ServerInput.FailureExpired(failureNumber), LONG_TIMER);
+            case ServerAction.ScheduleCoolDown(var incarnation) ->
+                    startTimer(entity, action, new ServerInput.CooledDown(incarnation), LONG_TIMER);
+            case ServerAction.NotifyVm(var vm, var notification) ->
+                    world.send(entity.node, new Message.ToVm(config.vmIndex(vm), notification));
+        }
+    }
+
+    private void sendToNode(EntityInstance entity, IncarnationInput input) {
+        world.send(entity.node, new Message.ToNode(entity.entityId.index(), input));
+    }
+
+    private void awaitLeaseExpiry(EntityInstance entity, ServerAction.AwaitLeaseExpiry leaseWait) {
+        int clock = world.clocks[entity.node];
+        int waitStart =
+                config.isEnabled(Rule.WAIT_FROM_THE_COMMIT) || world.unreachableSince[entity.entityId.index()] < 0
+                        ? clock
+                        : world.unreachableSince[entity.entityId.index()];
+        entity.startTimer(
+                leaseWait,
+                new ServerInput.LeaseExpired(
+                        leaseWait.incarnation(), leaseWait.suspicionId(), "waited", Optional.empty()),
+                waitStart + leaseWaitTicks(entity, leaseWait));
+    }
+
+    /** For how many ticks the entity waits until a server's lease is over for certain. */
+    private int leaseWaitTicks(EntityInstance entity, ServerAction.AwaitLeaseExpiry leaseWait) {
+        if (!config.isEnabled(Rule.WAIT_FOR_THE_LEASE)) {
+            return 0;
+        }
+        var wait =
+                config.isEnabled(Rule.TERMS_OF_THE_SERVER)
+                        ? leaseWait.duration().orElseThrow()
+                        : world.leaseTerms(entity.node).expiryWait();
+        return (int) wait.toSeconds();
+    }
+
+    /** What a hypervisor notices of a guest. */
+    void reportProblem(ServerModel server, QemuModel qemu, boolean isDiskFailure) {
+        if (world.jvmStates[server.nodeIndex()] != World.JvmState.DOWN && !qemu.starting()) {
+            if (isDiskFailure) {
+                new PairModel(world, server).onDiskFailure(qemu);
+            }
+            server.pendingWork.add(new PendingWork.Notify(problemInput(qemu, isDiskFailure)));
+        }
+    }
+
+    /** Its QEMU stands until it is told to end. */
+    void onGuestPoweredOff(ServerModel server, QemuModel qemu) {
+        if (world.jvmStates[server.nodeIndex()] != World.JvmState.DOWN) {
+            var runRight = qemu.runRight();
+            server.pendingWork.add(
+                    new PendingWork.Notify(
+                            new ReplicaInput.ProblemDetected(
+                                    runRight, new VmInput.LockstepGuestPoweredOff(runRight))));
+        }
+    }
+
+    private static ReplicaInput problemInput(QemuModel qemu, boolean isDiskFailure) {
+        var runRight = qemu.runRight();
+        if (!isDiskFailure) {
+            return new ReplicaInput.ProblemDetected(runRight, new VmInput.GuestPanicked(runRight));
+        }
+        return new ReplicaInput.ProblemDetected(
+                runRight,
+                qemu.role() instanceof QemuRole.Borrowing(var lender, _)
+                        ? new VmInput.PeerLost(runRight, lender, "a write did not reach its disk")
+                        : new VmInput.DiskFailed(runRight, "root", "it is broken"));
+    }
+
+    EntityInstance entity(EntityId entityId, int instanceIndex) {
+        return Objects.requireNonNull(world.instance(entityId, instanceIndex));
+    }
+}

@@ -1,0 +1,86 @@
+package dev.belay.explore;
+
+import dev.belay.decision.Failover;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.ServerName;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+
+/** States without what is only told: reports, evidence, words. */
+final class EntityStateKeys {
+    private EntityStateKeys() {}
+
+    static Object of(VmState state) {
+        return switch (state) {
+            case VmState.Present present -> withVm(present, withoutDiagnostics(present.vm()));
+            // Nobody here asks for the disks of a deleted VM.
+            case VmState.Absent(var lastEpoch, _) -> new VmState.Absent(lastEpoch);
+        };
+    }
+
+    private static VmState withVm(VmState.Present state, Vm vm) {
+        return switch (state) {
+            case VmState.Stopped s -> new VmState.Stopped(vm);
+            case VmState.Waiting s -> new VmState.Waiting(vm, s.refusals());
+            case VmState.Placing s -> new VmState.Placing(vm, s.candidate(), s.refusals());
+            case VmState.Starting s -> new VmState.Starting(vm, s.runRight());
+            case VmState.Running s -> new VmState.Running(vm, s.runRight());
+            case VmState.Pairing s ->
+                    new VmState.Pairing(vm, s.runRight(), s.candidate(), s.refusals());
+            case VmState.Syncing s ->
+                    new VmState.Syncing(vm, s.primary(), s.secondary(), s.stage(), s.percent());
+            case VmState.Lockstep s -> new VmState.Lockstep(vm, s.primary(), s.secondary());
+            case VmState.GoingSolo s -> new VmState.GoingSolo(vm, s.winner(), s.loser());
+            case VmState.Stopping s -> new VmState.Stopping(vm, s.runRight(), s.kill(), s.restartElsewhere());
+            case VmState.FailingOver s -> new VmState.FailingOver(vm, s.lostReplica());
+            case VmState.BackingOff s -> new VmState.BackingOff(vm, s.lastRunRight(), s.delay());
+        };
+    }
+
+    /** The same, with more servers whose copies of the disks are called up to date. */
+    static VmState withUpToDateServers(VmState.Present state, Set<ServerName> extraServers) {
+        var vm = state.vm();
+        var servers = new HashSet<>(vm.upToDateServers());
+        servers.addAll(extraServers);
+        return withVm(state, vm.withDiskState(vm.diskState().withUpToDateServers(servers)));
+    }
+
+    private static Vm withoutDiagnostics(Vm vm) {
+        Optional<Failover> failover =
+                vm.failover()
+                        .map(f ->
+                                new Failover(
+                                        0,
+                                        "",
+                                        f.from(),
+                                        Optional.empty(),
+                                        java.time.Instant.EPOCH,
+                                        Optional.empty(),
+                                        List.of()));
+        return vm.withFailureHistory(new Vm.FailureHistory(vm.failures(), 0, failover, List.of()))
+                .withDiskState(vm.diskState().withDiskHistory(vm.diskHistory().withoutOrphanedDisks()))
+                .withProblem(Optional.empty());
+    }
+
+    static Object of(ServerState state) {
+        return switch (state) {
+            case ServerState.Unknown s -> s;
+            case ServerState.Live s -> s;
+            case ServerState.Suspect s -> List.of(s.live());
+            case ServerState.Fencing s ->
+                    new ServerState.Fencing(
+                            s.server(),
+                            s.vms(),
+                            List.of(),
+                            s.agentFailure(),
+                            s.failures(),
+                            s.maintenance());
+            case ServerState.Fenced s ->
+                    List.of(s.server(), s.proof().kind(), s.failures(), s.maintenance());
+        };
+    }
+}

@@ -1,0 +1,314 @@
+package dev.belay.explore;
+
+import dev.belay.decision.Component.Health;
+import dev.belay.decision.server.IncarnationState;
+import dev.belay.decision.server.ServerState;
+import dev.belay.explore.Message.EntityId;
+import dev.belay.explore.Step.Verb;
+import dev.belay.explore.World.JvmState;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+
+/** A world in which everything that is not broken does what it should, in a fixed order. */
+final class FairScheduler {
+    /** What a fence agent does when it is called. */
+    enum FenceAgentBehavior {
+        WORKS,
+        FAILS,
+        HANGS,
+        LIES
+    }
+
+    private static final int MAX_DELIVERIES = 500;
+
+    /** Until every VM is as its user desires. */
+    private static final int MAX_CONVERGENCE_ROUNDS = 400;
+
+    /** So many times as long as a silent server is one waited for whose process is dead. */
+    private static final int RESTART_GRACE_FACTOR = 5;
+
+    /** Until all run on two servers. */
+    private static final int MAX_STARTUP_ROUNDS = 12;
+
+    private final World world;
+    private final Stepper stepper;
+    FenceAgentBehavior agentBehavior = FenceAgentBehavior.FAILS;
+
+    /** Ticks that a server is away before it is missed. */
+    int detectionTicks = 3;
+
+    private final int[] unreachableTicks;
+
+    /** Asked before each step of a round: false leaves it for later. */
+    Predicate<Step> stepFilter = _ -> true;
+
+    FairScheduler(World world, Stepper stepper) {
+        this.world = world;
+        this.stepper = stepper;
+        unreachableTicks = new int[world.servers.length];
+    }
+
+    /**
+     * Ends all faults: what is off is switched on, what is cut is mended, what is stopped goes on.
+     */
+    void repairAllFaults() {
+        if (world.disarmPeriod.isPresent()) {
+            takeStep(Verb.ARM);
+        }
+        for (int node = 0; node < world.jvmStates.length; node++) {
+            if (node > 0) {
+                if (isShuttingDown(world.servers[node - 1])) {
+                    takeStep(Verb.POWER_OFF, node - 1);
+                }
+                takeStep(Verb.POWER_ON, node - 1);
+                takeStep(Verb.RESUME, node - 1);
+                for (int i = 0; i < world.servers[node - 1].hypervisor.qemus.size(); i++) {
+                    takeStep(Verb.CONTINUE_QEMU, node - 1, i);
+                    takeStep(Verb.CONTINUE_LEASH, node - 1, i);
+                }
+            }
+            if (node > 0 && isQuarantined(node - 1)) {
+                takeStep(Verb.RELEASE, node - 1);
+            }
+            if (node > 0 && world.maintenance(node - 1).isPresent()) {
+                takeStep(Verb.ACTIVATE, node - 1);
+            }
+            if (node > 0 && world.memoryHealth(node - 1) != Health.HEALTHY) {
+                takeStep(Verb.MEMORY_IS, node - 1, Health.HEALTHY.ordinal());
+            }
+            takeStep(Verb.MEND, node);
+            for (var link : List.copyOf(world.cutLinks)) {
+                takeStep(Verb.MEND_WIRE, link.first(), link.second());
+            }
+            takeStep(Verb.THAW, node);
+            if (world.jvmStates[node] == JvmState.DOWN) {
+                takeStep(Verb.START, node);
+            }
+        }
+    }
+
+    /** It said goodbye, or is about to: its next boot goes on. */
+    static boolean isShuttingDown(ServerModel server) {
+        return server.incarnationState instanceof IncarnationState.Leaving
+                || server.incarnationState instanceof IncarnationState.FinalCleanup
+                || server.incarnationState instanceof IncarnationState.Left;
+    }
+
+    private boolean isQuarantined(int server) {
+        return world.journal.server(server) instanceof ServerState.Registered registered
+                && registered.failures().quarantined();
+    }
+
+    /** All nodes come up, and every VM is created and runs. */
+    void startCluster() {
+        repairAllFaults();
+        for (int round = 0; round < 4; round++) {
+            runRound();
+        }
+        for (int vm = 0; vm < world.config.vms().size(); vm++) {
+            takeStep(Verb.REQUEST, vm, VmRequestKind.CREATE.ordinal());
+        }
+        for (int round = 0; round < 4 || (round < MAX_STARTUP_ROUNDS && !areAllReplicated()); round++) {
+            runRound();
+        }
+    }
+
+    private boolean areAllReplicated() {
+        for (int vm = 0; world.config.hasPairs() && vm < world.config.vms().size(); vm++) {
+            if (!Invariants.isReplicated(world.journal.vm(vm))) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /**
+     * Every VM comes to be as its user desires.
+     *
+     * @param beforeRound what is done before each round
+     * @throws InvariantViolationException it does not
+     */
+    void converge(Runnable beforeRound) {
+        int minRounds = 2 * world.config.leaseWaitTicks();
+        var violation = Optional.of("no state was checked");
+        for (int round = 0; round < MAX_CONVERGENCE_ROUNDS && violation.isPresent(); round++) {
+            beforeRound.run();
+            runRound();
+            if (round > minRounds) {
+                violation = Invariants.livenessViolation(world);
+            }
+        }
+        violation.ifPresent(message -> {
+            throw new InvariantViolationException(message);
+        });
+    }
+
+    /** One tick, with all that happens in it. */
+    void runRound() {
+        recoverEntities();
+        takeStep(Verb.LOOK);
+        takeStep(Verb.CATCH_UP);
+        for (var server : world.servers) {
+            takeStep(Verb.RENEW, server.index);
+            if (world.now % 2 == 0) {
+                takeStep(Verb.ASK, server.index);
+            }
+        }
+        if (world.now % 2 == 0) {
+            for (int entityIndex = 0; entityIndex < world.entityCount(); entityIndex++) {
+                for (int instance = 0; instance < world.instanceCount(world.entityId(entityIndex)); instance++) {
+                    takeStep(Verb.RETRY, entityIndex, instance);
+                }
+            }
+        }
+        detectFailures();
+        if (world.config.hasPairs()) {
+            stepPairs();
+        }
+        completeFenceAgentCalls();
+        settle();
+        fireTimers();
+        settle();
+        takeStep(Verb.TICK);
+    }
+
+    private void recoverEntities() {
+        for (int entityIndex = 0; entityIndex < world.entityCount(); entityIndex++) {
+            // Sharding leaves one of them, and not always the one that knows all.
+            if (world.instanceCount(world.entityId(entityIndex)) > 1) {
+                takeStep(Verb.STOP, entityIndex, 0);
+            }
+            var entity = world.instance(world.entityId(entityIndex), 0);
+            if (entity != null && !world.reachesQuorum(entity.node)) {
+                takeStep(Verb.STOP, entityIndex, 0);
+                entity = null;
+            }
+            for (int node = 0; entity == null && node < world.jvmStates.length; node++) {
+                if (takeStep(Verb.RECOVER, entityIndex, node)) {
+                    break;
+                }
+            }
+        }
+    }
+
+    /** What the arbiters' membership sees: one that is away for a while is missed. */
+    private void detectFailures() {
+        for (var server : world.servers) {
+            int node = server.nodeIndex();
+            boolean isReachable = world.isRunning(node) && !world.isIsolated(node);
+            unreachableTicks[server.index] = isReachable ? 0 : unreachableTicks[server.index] + 1;
+            var state = world.journal.server(server.index);
+            if (isReachable && state instanceof ServerState.Suspect) {
+                takeStep(Verb.HEAR, server.index, 0);
+            }
+            int timeoutTicks = hasOnlyNodeProcessCrashed(server) ? RESTART_GRACE_FACTOR * detectionTicks : detectionTicks;
+            if (unreachableTicks[server.index] >= timeoutTicks && ServerState.live(state).isPresent()) {
+                takeStep(Verb.MISS, server.index, 0);
+            }
+        }
+    }
+
+    /** Its node's process is dead and may come back, and what it runs is there. */
+    private boolean hasOnlyNodeProcessCrashed(ServerModel server) {
+        return server.poweredOn
+                && world.jvmStates[server.nodeIndex()] == JvmState.DOWN
+                && !world.isIsolated(server.nodeIndex())
+                && !server.hypervisor.qemus.isEmpty();
+    }
+
+    /** What guests do, and what the halves of pairs see of each other. */
+    private void stepPairs() {
+        for (var server : world.servers) {
+            for (int vm = 0; vm < world.config.vms().size(); vm++) {
+                takeStep(Verb.LISTEN, server.index, vm);
+            }
+            for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
+                takeStep(Verb.NOTICE, server.index, i);
+                takeStep(Verb.WRITE, server.index, i, 1);
+            }
+        }
+    }
+
+    private void completeFenceAgentCalls() {
+        if (agentBehavior == FenceAgentBehavior.HANGS) {
+            return;
+        }
+        int outcome =
+                switch (agentBehavior) {
+                    case WORKS -> 0;
+                    case FAILS, HANGS -> 1;
+                    case LIES -> 2;
+                };
+        for (int call = world.fenceAgentCalls.size() - 1; call >= 0; call--) {
+            takeStep(Verb.AGENT, call, outcome);
+        }
+    }
+
+    /** Whatever is on its way arrives, and whatever is being done is done. */
+    private void settle() {
+        int deliveredCount = 0;
+        boolean progressed = true;
+        while (progressed && deliveredCount < MAX_DELIVERIES) {
+            progressed = false;
+            for (var server : world.servers) {
+                int workIndex = 0;
+                progressed |= detectLockstep(server);
+                while (world.isRunning(server.nodeIndex()) && server.pendingWork.size() > workIndex) {
+                    if (takeStep(Verb.WORK, server.index, workIndex, 0)) {
+                        progressed = true;
+                    } else {
+                        workIndex++;
+                    }
+                }
+            }
+            for (var envelope : List.copyOf(world.network)) {
+                if (takeStep(Verb.DELIVER, envelope.id())) {
+                    deliveredCount++;
+                    progressed = true;
+                    recoverStoppedEntities();
+                }
+            }
+        }
+    }
+
+    /** Whether a second one sees that it is in lockstep; it looks many times in a tick. */
+    private boolean detectLockstep(ServerModel server) {
+        boolean detected = false;
+        for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
+            detected |=
+                    server.hypervisor.qemus.get(i).role() instanceof QemuRole.UnconfirmedSecondary
+                            && takeStep(Verb.NOTICE, server.index, i);
+        }
+        return detected;
+    }
+
+    private void recoverStoppedEntities() {
+        for (int entityIndex = 0; entityIndex < world.entityCount(); entityIndex++) {
+            if (world.instanceCount(world.entityId(entityIndex)) == 0) {
+                recoverEntities();
+                return;
+            }
+        }
+    }
+
+    private void fireTimers() {
+        for (int entityIndex = 0; entityIndex < world.entityCount(); entityIndex++) {
+            EntityId id = world.entityId(entityIndex);
+            for (int timer = 0; ; timer++) {
+                var entity = world.instance(id, 0);
+                if (entity == null || entity.timers.size() <= timer) {
+                    break;
+                }
+                if (takeStep(Verb.TIMER, entityIndex, 0, timer)) {
+                    timer--;
+                }
+            }
+        }
+    }
+
+    boolean takeStep(Verb verb, int... args) {
+        var step = Step.of(verb, args);
+        return stepFilter.test(step) && stepper.take(step);
+    }
+}

@@ -1,0 +1,302 @@
+package dev.belay.explore;
+
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.replica.ReplicaInput;
+import dev.belay.decision.server.IncarnationInput;
+import dev.belay.model.Epoch;
+import dev.belay.model.Incarnation;
+import dev.belay.model.RunRight;
+import dev.belay.model.VmName;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** What runs on a server, and the hypervisor that starts and ends it, as the QEMU adapter does. */
+final class HypervisorModel {
+    final List<QemuModel> qemus;
+
+    /** Ended while no process of the node looked. */
+    final Set<RunRight> unreportedExits;
+
+    private final ServerModel server;
+
+    HypervisorModel(ServerModel server) {
+        this.server = server;
+        qemus = new ArrayList<>();
+        unreportedExits = new HashSet<>();
+    }
+
+    HypervisorModel(ServerModel server, HypervisorModel other) {
+        this.server = server;
+        qemus = new ArrayList<>(other.qemus);
+        unreportedExits = new HashSet<>(other.unreportedExits);
+    }
+
+    boolean isRunning(RunRight runRight) {
+        for (var qemu : qemus) {
+            if (qemu.runRight().equals(runRight) && !qemu.starting()) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    @Nullable QemuModel find(RunRight runRight) {
+        for (var qemu : qemus) {
+            if (qemu.runRight().equals(runRight)) {
+                return qemu;
+            }
+        }
+        return null;
+    }
+
+    /** In place of what it was. */
+    void update(QemuModel updated) {
+        qemus.replaceAll(qemu -> qemu.runRight().equals(updated.runRight()) ? updated : qemu);
+    }
+
+    /** Its guest's CPUs run, and what it sends gets out. */
+    boolean isActive(World world, QemuModel qemu) {
+        return !qemu.isStopped()
+                && isOutputOpen(world, qemu)
+                && (qemu.role() instanceof QemuRole.Alone
+                        || new PairModel(world, server).emitsOutput(qemu));
+    }
+
+    /** What comes to its tap gets out. */
+    boolean isOutputOpen(World world, QemuModel qemu) {
+        return !qemu.outputBlocked()
+                && (qemu.outputOpenUntil() > server.clock(world)
+                        || !server.config.isEnabled(Rule.GATE)
+                        || ignoresLease(qemu));
+    }
+
+    private boolean ignoresLease(QemuModel qemu) {
+        return qemu.role().isLockstepConfirmed() && !server.config.isEnabled(Rule.LEASH_IN_LOCKSTEP);
+    }
+
+    void extendDeadlines(World world, Incarnation incarnation, int deadline) {
+        boolean extendsAll = !server.config.isEnabled(Rule.LEASH_BY_INCARNATION);
+        for (var qemu : List.copyOf(this.qemus)) {
+            if (extendsAll || qemu.runRight().incarnation().equals(incarnation)) {
+                if (qemu.paused() && deadline <= server.clock(world)) {
+                    continue;
+                }
+                if (qemu.paused()) {
+                    new PairModel(world, server).onResumed(qemu);
+                }
+                this.qemus.replaceAll(
+                        current -> current.runRight().equals(qemu.runRight()) ? current.extendedByGrant(deadline) : current);
+            }
+        }
+    }
+
+    void extendAllDeadlines(int deadline) {
+        qemus.replaceAll(qemu -> qemu.extendedByGrant(deadline));
+    }
+
+    /** The leashes that are due act, whatever the node's process does. */
+    void fireWatchdogs(World world) {
+        if (!server.config.isEnabled(Rule.LEASH)) {
+            return;
+        }
+        for (var qemu : List.copyOf(qemus)) {
+            if (qemu.watchdog() == QemuModel.WatchdogState.RUNNING
+                    && !qemu.paused()
+                    && server.clock(world) >= qemu.deadline()
+                    && !ignoresLease(qemu)) {
+                if (qemu.mayBePaused() && !server.config.hasSharedDisks()) {
+                    update(qemu.withPaused(true));
+                    world.trace(() -> server.name() + ": " + qemu.runRight() + " is paused");
+                } else {
+                    kill(world, qemu, VmInput.Cause.LEASE);
+                }
+            }
+        }
+    }
+
+    void kill(World world, QemuModel qemu, VmInput.Cause cause) {
+        qemus.remove(qemu);
+        world.trace(() -> server.name() + ": " + qemu.runRight() + " ended, " + cause);
+        if (!qemu.starting()) {
+            server.onReplicaExited(world, qemu.runRight(), cause);
+        }
+    }
+
+    void killUpToEpoch(World world, VmName vm, Epoch upTo) {
+        for (var qemu : List.copyOf(qemus)) {
+            if (qemu.runRight().vm().equals(vm) && !qemu.runRight().epoch().isAfter(upTo)) {
+                kill(world, qemu, VmInput.Cause.DIED);
+            }
+        }
+        unreportedExits.removeIf(runRight -> runRight.vm().equals(vm) && !runRight.epoch().isAfter(upTo));
+    }
+
+    /**
+     * @param outcome 0 done, 1 failed, 2 failed and something was left
+     */
+    void complete(World world, PendingWork work, int outcome) {
+        // Those of a pair may have several steps.
+        if (!(work instanceof PendingWork.Sync || work instanceof PendingWork.GoSolo)) {
+            server.pendingWork.remove(work);
+        }
+        switch (work) {
+            case PendingWork.Reattach() -> reattachAll(world, outcome);
+            case PendingWork.Launch(var runRight, var history) -> launch(world, runRight, history, outcome);
+            case PendingWork.Terminate(var runRight, _) -> {
+                boolean succeeded = outcome == 0;
+                if (succeeded) {
+                    flushBufferedOutput(world, runRight);
+                    killUpToEpoch(world, runRight.vm(), runRight.epoch());
+                }
+                server.onReplicaInput(
+                        world,
+                        succeeded || !server.config.isEnabled(Rule.END_BEFORE_GONE)
+                                ? new ReplicaInput.StopCompleted(runRight)
+                                : new ReplicaInput.StopFailed(runRight, "the process did not exit"));
+            }
+            case PendingWork.CleanUp() -> {
+                if (outcome != 0) {
+                    server.onIncarnationInput(world, new IncarnationInput.CleanupFailed());
+                    return;
+                }
+                qemus.clear();
+                unreportedExits.clear();
+                server.pendingWork.clear();
+                server.onIncarnationInput(world, new IncarnationInput.CleanupCompleted());
+            }
+            case PendingWork.Notify(var input) -> server.onReplicaInput(world, input);
+            case PendingWork.PrepareSecondary prepare -> new PairModel(world, server).prepare(prepare, outcome);
+            case PendingWork.AwaitSync await -> new PairModel(world, server).reportSyncStatus(await, outcome);
+            case PendingWork.Sync sync -> new PairModel(world, server).advanceSync(sync, outcome);
+            case PendingWork.GoSolo goSolo -> new PairModel(world, server).goSolo(goSolo, outcome);
+            case PendingWork.BorrowDisks borrow -> new PairModel(world, server).borrow(borrow, outcome);
+            case PendingWork.UndoSync undo -> new PairModel(world, server).undoSync(undo, outcome);
+        }
+    }
+
+    private void flushBufferedOutput(World world, RunRight upTo) {
+        if (server.config.isEnabled(Rule.SILENT_END)) {
+            return;
+        }
+        for (var qemu : qemus) {
+            if (qemu.runRight().vm().equals(upTo.vm())
+                    && !qemu.runRight().epoch().isAfter(upTo.epoch())) {
+                new PairModel(world, server).flushBufferedOutput(qemu);
+            }
+        }
+    }
+
+    private void reattachAll(World world, int outcome) {
+        if (outcome != 0) {
+            return;
+        }
+        qemus.removeIf(QemuModel::starting);
+        for (var qemu : List.copyOf(qemus)) {
+            server.onReplicaInput(
+                    world,
+                    new ReplicaInput.Discovered(qemu.runRight(), true, "it runs", reattach(qemu).persistedRole()));
+        }
+        for (var runRight : List.copyOf(unreportedExits)) {
+            server.onReplicaInput(world, new ReplicaInput.Discovered(runRight, false, "it ended"));
+        }
+        server.onIncarnationInput(world, new IncarnationInput.Reattached());
+    }
+
+    /** Of a second one no packet gets out; a raise is undone. */
+    private QemuRole reattach(QemuModel qemu) {
+        var role = qemu.role();
+        boolean blocksOutput =
+                role.isSecondary()
+                        || role.hasNoGuest()
+                        || role instanceof QemuRole.TakingOver
+                        || role instanceof QemuRole.MigrationReceived
+                        || role instanceof QemuRole.MigratedToLender;
+        update(qemu.withOutputBlocked(blocksOutput));
+        if (role instanceof QemuRole.Borrowing && !server.config.isEnabled(Rule.OWN_DISK_STAYS_OUT)) {
+            update(qemu.withRole(QemuRole.ALONE));
+            return QemuRole.ALONE;
+        }
+        if (role instanceof QemuRole.SyncSource
+                || role instanceof QemuRole.UnconfirmedPrimary
+                || role instanceof QemuRole.UnconfirmedMirrored
+                || role instanceof QemuRole.UnconfirmedMigrationSent) {
+            server.pendingWork.add(new PendingWork.UndoSync(qemu.runRight()));
+        }
+        return role;
+    }
+
+    private void launch(World world, RunRight runRight, DiskHistory history, int outcome) {
+        int clock = server.clock(world);
+        int deadline = server.leaseExpiryFor(world, runRight);
+        if (!server.config.isEnabled(Rule.LEASE_BEFORE_START)) {
+            deadline = clock + server.leaseTicks;
+        }
+        if (outcome == 1) {
+            reportStartFailure(world, runRight, "it could not", true);
+        } else if (deadline <= clock || server.cleanedUpIncarnations.contains(runRight.incarnation())) {
+            reportStartFailure(world, runRight, "no live lease", true);
+        } else if (hasNewerEpoch(runRight)) {
+            reportStartFailure(world, runRight, "it comes too late", false);
+        } else {
+            killUpToEpoch(world, runRight.vm(), runRight.epoch());
+            if (world.isLockedElsewhere(server, runRight.vm())) {
+                reportStartFailure(world, runRight, "its disk is locked", true);
+                return;
+            }
+            if (!prepareDisk(world, runRight, history)) {
+                reportStartFailure(world, runRight, "its disk copy is incomplete or missing", true);
+                return;
+            }
+            boolean leavesProcess = outcome == 2;
+            qemus.add(QemuModel.started(runRight, leavesProcess, deadline));
+            if (leavesProcess) {
+                reportStartFailure(world, runRight, "no answer in time", false);
+            } else {
+                server.onReplicaInput(world, new ReplicaInput.Started(runRight, 1, "it runs"));
+            }
+        }
+    }
+
+    boolean hasNewerEpoch(RunRight runRight) {
+        for (var qemu : qemus) {
+            if (qemu.runRight().vm().equals(runRight.vm())
+                    && qemu.runRight().epoch().isAfter(runRight.epoch())) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Whether its disk here is one. */
+    private boolean prepareDisk(World world, RunRight runRight, DiskHistory history) {
+        if (!server.config.hasPairs()) {
+            return true;
+        }
+        boolean ready =
+                world.diskCopies.prepareBoot(
+                        server.index,
+                        server.config.vmIndex(runRight.vm()),
+                        history,
+                        server.config.isEnabled(Rule.OVERLAYS_ARE_DISK));
+        if (ready) {
+            new PairModel(world, server).checkNoAcknowledgedWriteLost(runRight, "starts");
+        }
+        return ready;
+    }
+
+    private void reportStartFailure(World world, RunRight runRight, String reason, boolean neverRan) {
+        server.onReplicaInput(world, new ReplicaInput.StartFailed(runRight, reason, true, neverRan));
+    }
+
+    List<Object> stateKey(int clock) {
+        var relativeQemus = new HashSet<Object>();
+        for (var qemu : qemus) {
+            relativeQemus.add(qemu.relativeTo(clock));
+        }
+        return List.of(relativeQemus, Set.copyOf(unreportedExits));
+    }
+}

@@ -1,0 +1,272 @@
+package dev.belay.explore;
+
+import dev.belay.decision.server.ServerEvent;
+import dev.belay.decision.server.ServerEventApplier;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmEventHandler;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.explore.Message.EntityId;
+import dev.belay.model.Epoch;
+import dev.belay.model.GuardedEvent;
+import dev.belay.model.Incarnation;
+import dev.belay.model.JournalGuard;
+import dev.belay.model.ServerName;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the quorum has stored: for each persistence id how many events there are and what they add
+ * up to, and the facts that guards are checked against. Appends are atomic: that is the promise of
+ * the replicated log, which has tests of its own.
+ */
+final class JournalModel {
+    private final WorldConfig config;
+    private final VmState[] vms;
+    private final int[] vmSeqs;
+    private final ServerState[] servers;
+    private final int[] serverSeqs;
+    private final Incarnation[] latestIncarnations;
+    private final Incarnation[] fencedIncarnations;
+    private final Incarnation[] suspectIncarnations;
+
+    /** Servers whose disks are called up to date although they are not; without a rule only. */
+    private final List<Set<ServerName>> falselyUpToDate;
+
+    /** Every step that a state has taken is added here, if somebody asks for that. */
+    @Nullable Set<String> transitions;
+
+    JournalModel(WorldConfig config) {
+        this.config = config;
+        vms = new VmState[config.vms().size()];
+        Arrays.fill(vms, VmEventHandler.INITIAL_STATE);
+        vmSeqs = new int[vms.length];
+        servers = new ServerState[config.servers().size()];
+        Arrays.fill(servers, new ServerState.Unknown());
+        serverSeqs = new int[servers.length];
+        latestIncarnations = new Incarnation[servers.length];
+        fencedIncarnations = new Incarnation[servers.length];
+        suspectIncarnations = new Incarnation[servers.length];
+        Arrays.fill(suspectIncarnations, Incarnation.NONE);
+        Arrays.fill(latestIncarnations, Incarnation.NONE);
+        Arrays.fill(fencedIncarnations, Incarnation.NONE);
+        falselyUpToDate = new ArrayList<>(Collections.nCopies(vms.length, Set.of()));
+    }
+
+    private JournalModel(JournalModel other) {
+        config = other.config;
+        vms = other.vms.clone();
+        vmSeqs = other.vmSeqs.clone();
+        servers = other.servers.clone();
+        serverSeqs = other.serverSeqs.clone();
+        latestIncarnations = other.latestIncarnations.clone();
+        fencedIncarnations = other.fencedIncarnations.clone();
+        suspectIncarnations = other.suspectIncarnations.clone();
+        falselyUpToDate = new ArrayList<>(other.falselyUpToDate);
+    }
+
+    JournalModel copy() {
+        return new JournalModel(this);
+    }
+
+    VmState vm(int vm) {
+        return vms[vm];
+    }
+
+    ServerState server(int server) {
+        return servers[server];
+    }
+
+    /** As an arbiter takes it that does not heed {@link Rule#WINNERS_LEG_ONLY} and the like. */
+    VmState stateSeenByEntity(int vm, VmState state) {
+        var staleServers = falselyUpToDate.get(vm);
+        return staleServers.isEmpty() || !(state instanceof VmState.Present present)
+                ? state
+                : EntityStateKeys.withUpToDateServers(present, staleServers);
+    }
+
+    private void trackStaleCopies(int vm, VmState before, VmEvent event) {
+        var rule =
+                event instanceof VmEvent.SoloGranted
+                        ? Rule.WINNERS_LEG_ONLY
+                        : Rule.ONE_LEG_AFTER_A_START;
+        if (!(vms[vm] instanceof VmState.Present presentAfter)
+                || !(before instanceof VmState.Present presentBefore)) {
+            falselyUpToDate.set(vm, Set.of());
+        } else if (event instanceof VmEvent.LockstepReached
+                || event instanceof VmEvent.MirrorReached) {
+            falselyUpToDate.set(vm, Set.of());
+        } else if (!config.isEnabled(rule)) {
+            var staleServers = new HashSet<>(presentBefore.vm().upToDateServers());
+            staleServers.removeAll(presentAfter.vm().upToDateServers());
+            staleServers.addAll(falselyUpToDate.get(vm));
+            falselyUpToDate.set(vm, Set.copyOf(staleServers));
+        }
+    }
+
+    Object state(EntityId entityId) {
+        return entityId.isVm() ? vms[entityId.index()] : servers[entityId.index()];
+    }
+
+    int sequenceNr(EntityId entityId) {
+        return entityId.isVm() ? vmSeqs[entityId.index()] : serverSeqs[entityId.index()];
+    }
+
+    Incarnation latestIncarnation(int server) {
+        return latestIncarnations[server];
+    }
+
+    /** Whether this incarnation is the newest, and not fenced. */
+    boolean isCurrent(int server, Incarnation incarnation) {
+        return incarnation.equals(latestIncarnations[server]) && incarnation.isAfter(fencedIncarnations[server]);
+    }
+
+    boolean isSuspect(int server, Incarnation incarnation) {
+        return isCurrent(server, incarnation) && incarnation.equals(suspectIncarnations[server]);
+    }
+
+    /** Whether it gets rights and leases. */
+    boolean mayGrant(int server, Incarnation incarnation) {
+        return isCurrent(server, incarnation)
+                && !(isSuspect(server, incarnation) && config.isEnabled(Rule.DOUBT_REFUSES));
+    }
+
+    /** Newest and not fenced, as a granter that reads now would remember it. */
+    Incarnation[] currentIncarnations() {
+        var current = latestIncarnations.clone();
+        for (int i = 0; i < current.length; i++) {
+            if (!isCurrent(i, current[i])) {
+                current[i] = Incarnation.NONE;
+            }
+        }
+        return current;
+    }
+
+    private boolean areGuardsSatisfied(Object event) {
+        if (!(event instanceof GuardedEvent guarded) || !config.isEnabled(Rule.GUARDS)) {
+            return true;
+        }
+        for (var guard : guarded.guards()) {
+            boolean satisfied =
+                    switch (guard) {
+                        case JournalGuard.Grants(var server, var incarnation) ->
+                                mayGrant(config.serverIndex(server), incarnation);
+                        case JournalGuard.Admits(var server, var incarnation) ->
+                                incarnation.isAfter(latestIncarnations[config.serverIndex(server)]);
+                        case JournalGuard.Suspects(var server, var incarnation) ->
+                                isCurrent(config.serverIndex(server), incarnation);
+                        case JournalGuard.Trusts(var server, var incarnation) ->
+                                isCurrent(config.serverIndex(server), incarnation);
+                        case JournalGuard.Fences _ -> true;
+                    };
+            if (!satisfied) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /**
+     * Null when it is stored, otherwise why it is refused.
+     *
+     * @param expectedSeq how many events the writer knows of
+     * @throws InvariantViolationException a law is broken by what was stored
+     */
+    @Nullable String append(EntityId entityId, int expectedSeq, List<Object> events) {
+        if (expectedSeq != sequenceNr(entityId) && config.isEnabled(Rule.TEST_AND_SET)) {
+            return "sequence number conflict";
+        }
+        for (var event : events) {
+            if (!areGuardsSatisfied(event)) {
+                return "a guard rejected " + event;
+            }
+        }
+        for (var event : events) {
+            store(entityId, event);
+        }
+        return null;
+    }
+
+    private void store(EntityId entityId, Object event) {
+        if (event instanceof GuardedEvent guarded) {
+            for (var guard : guarded.guards()) {
+                switch (guard) {
+                    case JournalGuard.Grants _ -> {}
+                    case JournalGuard.Suspects(var server, var incarnation) ->
+                            suspectIncarnations[config.serverIndex(server)] = incarnation;
+                    case JournalGuard.Trusts(var server, var _) ->
+                            suspectIncarnations[config.serverIndex(server)] = Incarnation.NONE;
+                    case JournalGuard.Admits(var server, var incarnation) ->
+                            latestIncarnations[config.serverIndex(server)] = incarnation;
+                    case JournalGuard.Fences(var server, var incarnation) ->
+                            fencedIncarnations[config.serverIndex(server)] = incarnation;
+                }
+            }
+        }
+        int i = entityId.index();
+        if (entityId.isVm()) {
+            var previous = vms[i];
+            var previousEpoch = epoch(previous);
+            vms[i] = VmEventHandler.apply(previous, (VmEvent) event);
+            recordTransition(previous, event, vms[i]);
+            vmSeqs[i]++;
+            if (config.hasPairs()) {
+                trackStaleCopies(i, previous, (VmEvent) event);
+            }
+            if (previousEpoch.isAfter(epoch(vms[i]))) {
+                throw new InvariantViolationException(
+                        "an epoch decreased: "
+                                + config.vms().get(i)
+                                + " from "
+                                + previousEpoch
+                                + " by "
+                                + event);
+            }
+        } else {
+            var previous = servers[i];
+            servers[i] = ServerEventApplier.apply(previous, (ServerEvent) event);
+            recordTransition(previous, event, servers[i]);
+            serverSeqs[i]++;
+        }
+    }
+
+    private void recordTransition(Object before, Object event, Object after) {
+        if (transitions != null) {
+            transitions.add(typeName(before) + " -" + typeName(event) + "-> " + typeName(after));
+        }
+    }
+
+    private static String typeName(Object value) {
+        return value.getClass().getSimpleName();
+    }
+
+    static Epoch epoch(VmState state) {
+        return switch (state) {
+            case VmState.Absent absent -> absent.lastEpoch();
+            case VmState.Present present -> present.vm().epoch();
+        };
+    }
+
+    /** As it stands, for telling worlds apart: how it came to that does not matter. */
+    List<Object> stateKey() {
+        var key = new Object[vms.length + servers.length * 3];
+        int k = 0;
+        for (var vm : vms) {
+            key[k++] = EntityStateKeys.of(vm);
+        }
+        for (int i = 0; i < servers.length; i++) {
+            key[k++] = EntityStateKeys.of(servers[i]);
+            key[k++] = latestIncarnations[i];
+            key[k++] = fencedIncarnations[i];
+        }
+        if (config.hasPairs()) {
+            return List.of(Arrays.asList(key), List.copyOf(falselyUpToDate));
+        }
+        return Arrays.asList(key);
+    }
+}

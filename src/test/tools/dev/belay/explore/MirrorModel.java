@@ -1,0 +1,93 @@
+package dev.belay.explore;
+
+import dev.belay.decision.VmInput;
+import dev.belay.decision.replica.ReplicaInput;
+import dev.belay.model.RunRight;
+import org.jspecify.annotations.Nullable;
+
+/** How a guest's writes reach the copy of its disks on another server, or do not. */
+final class MirrorModel {
+    private final World world;
+    private final ServerModel localServer;
+
+    MirrorModel(World world, ServerModel localServer) {
+        this.world = world;
+        this.localServer = localServer;
+    }
+
+    private static RunRight mirrorOf(QemuModel qemu) {
+        return qemu.role().peer().orElseThrow();
+    }
+
+    /** The server of its copy, if anything goes over the way there. */
+    private @Nullable ServerModel reachableMirrorServer(QemuModel qemu) {
+        var mirrorServer = world.servers[world.config.serverIndex(mirrorOf(qemu).server())];
+        boolean isLinkOpen =
+                !(qemu.role() instanceof QemuRole.Mirrored(_, var mirrorLost) && mirrorLost)
+                        && !(qemu.role() instanceof QemuRole.Borrowing(_, var lenderLost) && lenderLost);
+        return isLinkOpen && world.areConnected(localServer.index, mirrorServer.index) ? mirrorServer : null;
+    }
+
+    /** What is written reaches its copy. */
+    boolean canReachMirror(QemuModel qemu) {
+        var mirrorServer = reachableMirrorServer(qemu);
+        var mirror = mirrorServer == null ? null : mirrorServer.hypervisor.find(mirrorOf(qemu));
+        return mirror != null
+                && !mirror.isStopped()
+                && (mirror.role().equals(new QemuRole.Mirror(qemu.runRight()))
+                        || mirror.role().equals(new QemuRole.MirrorAwaitingGuest(qemu.runRight()))
+                        || mirror.role().equals(new QemuRole.MigrationReceived(qemu.runRight())));
+    }
+
+    /** It is on its way to the copy: {@link #replicateWrites} tells whether it gets there. */
+    void checkForSecondWriter(QemuModel qemu) {
+        var mirrorServer = world.config.isEnabled(Rule.LOCKED_OUT) ? null : reachableMirrorServer(qemu);
+        if (mirrorServer == null) {
+            return;
+        }
+        for (var other : mirrorServer.hypervisor.qemus) {
+            if (other.runRight().vm().equals(qemu.runRight().vm())
+                    && !other.role().hasNoGuest()
+                    && !other.role().isPausedForMigration()) {
+                throw new InvariantViolationException(
+                        "two writers of one disk: " + qemu.runRight() + " and " + other.runRight());
+            }
+        }
+    }
+
+    /** Whether its guest hears that what it wrote is written; until then nobody knows of it. */
+    boolean replicateWrites(QemuModel qemu) {
+        if (qemu.isStopped()) {
+            return false;
+        }
+        if (!canReachMirror(qemu)) {
+            return !world.config.isEnabled(Rule.HELD_FOR_THE_SECOND);
+        }
+        if (qemu.role() instanceof QemuRole.Borrowing) {
+            return true;
+        }
+        world.diskCopies.replayOnSecondary(
+                localServer.index,
+                world.config.serverIndex(mirrorOf(qemu).server()),
+                world.config.vmIndex(qemu.runRight().vm()));
+        return true;
+    }
+
+    /**
+     * That a write hangs or failed. Its copy may be reached again later, unless it fell silent.
+     *
+     * @param spuriousFailure it failed although the copy is there
+     */
+    boolean checkReplication(QemuModel qemu, boolean spuriousFailure) {
+        if (qemu.isStopped() || localServer.hasProblem(qemu.runRight()) || (!spuriousFailure && canReachMirror(qemu))) {
+            return false;
+        }
+        localServer.onReplicaInput(
+                world,
+                new ReplicaInput.ProblemDetected(
+                        qemu.runRight(),
+                        new VmInput.PeerLost(
+                                qemu.runRight(), mirrorOf(qemu), "a write did not reach it")));
+        return true;
+    }
+}

@@ -1,0 +1,544 @@
+package dev.belay.explore;
+
+import dev.belay.decision.SyncStage;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.replica.ReplicaInput;
+import dev.belay.model.PairAddress;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a server's hypervisor does with halves of pairs, as the QEMU adapter does, and how COLO
+ * holds back what a primary says.
+ */
+final class PairModel {
+    private static final PairAddress LOCKSTEP_ADDRESS = new PairAddress("192.0.2.1", 1, 2, List.of());
+    private static final PairAddress MIRROR_ADDRESS = PairAddress.forMirror("192.0.2.1", 2);
+    private static final PairAddress MIGRATION_ADDRESS = PairAddress.forMigration("192.0.2.1", 1, 2);
+
+    private final World world;
+    private final ServerModel localServer;
+    private final List<QemuModel> qemus;
+
+    PairModel(World world, ServerModel localServer) {
+        this.world = world;
+        this.localServer = localServer;
+        qemus = localServer.hypervisor.qemus;
+    }
+
+    // ---- how the two are to each other
+
+    /** The process of that right, wherever it is. */
+    private @Nullable QemuModel findOnAnyServer(RunRight runRight) {
+        var server = serverOf(runRight);
+        return server.poweredOn ? server.hypervisor.find(runRight) : null;
+    }
+
+    private ServerModel serverOf(RunRight runRight) {
+        return world.servers[world.config.serverIndex(runRight.server())];
+    }
+
+    private boolean canReach(RunRight runRight) {
+        return world.areConnected(localServer.index, serverOf(runRight).index);
+    }
+
+    /** Their connections stand, whether or not anything goes over them. */
+    boolean isConnected(QemuModel qemu) {
+        var peerRunRight = qemu.role().peer();
+        var peer = peerRunRight.isPresent() && canReach(peerRunRight.get()) ? findOnAnyServer(peerRunRight.get()) : null;
+        return peer != null
+                && peer.role().peer().filter(qemu.runRight()::equals).isPresent()
+                && (qemu.role().isPrimary()
+                        ? peer.role().isSecondary()
+                        : qemu.role().isSecondary() && peer.role().isPrimary());
+    }
+
+    /** What one of them does the other one does, too. */
+    private boolean isReplicating(QemuModel qemu) {
+        return isConnected(qemu)
+                && !qemu.isStopped()
+                && !Objects.requireNonNull(findOnAnyServer(qemu.role().peer().orElseThrow())).isStopped();
+    }
+
+    /** What its guest says comes as far as its tap. */
+    boolean emitsOutput(QemuModel qemu) {
+        return switch (qemu.role()) {
+            case QemuRole.Alone _, QemuRole.SyncSource _, QemuRole.TakingOver _ -> !qemu.isStopped();
+            case QemuRole.UnconfirmedPrimary _, QemuRole.Primary _ ->
+                    !qemu.isStopped()
+                            && (isReplicating(qemu) || !world.config.isEnabled(Rule.HELD_FOR_THE_SECOND));
+            // What hangs is a write, not the guest.
+            case QemuRole.UnconfirmedMirrored _, QemuRole.Mirrored _, QemuRole.Borrowing _ -> !qemu.isStopped();
+            case QemuRole.SyncTarget _,
+                    QemuRole.UnconfirmedSecondary _,
+                    QemuRole.Secondary _,
+                    QemuRole.Mirror _,
+                    QemuRole.MirrorAwaitingGuest _,
+                    QemuRole.MigratedToLender _,
+                    QemuRole.UnconfirmedMigrationSent _,
+                    QemuRole.MigrationSent _,
+                    QemuRole.MigrationReceived _ ->
+                    false;
+        };
+    }
+
+    // ---- what the guest does
+
+    /** Its guest writes. False: nothing changed. */
+    void write(QemuModel qemu) {
+        int vm = world.config.vmIndex(qemu.runRight().vm());
+        var role = qemu.role();
+        if (qemu.isStopped() || role.hasNoGuest() || role.isSecondary() || role.isPausedForMigration()) {
+            return;
+        }
+        if (!(role instanceof QemuRole.Borrowing) || new MirrorModel(world, localServer).canReachMirror(qemu)) {
+            world.diskCopies.write(diskServerIndex(qemu), vm);
+        }
+        if (role.waitsForMirror()) {
+            new MirrorModel(world, localServer).checkForSecondWriter(qemu);
+        } else if (isConnected(qemu)) {
+            world.diskCopies.writeThrough(localServer.index, peerServer(qemu).index, vm);
+        } else if (role.isPrimary() && !world.config.isEnabled(Rule.LOCKED_OUT)) {
+            checkForSecondWriter(qemu, role.peer().orElseThrow());
+        }
+    }
+
+    private void checkForSecondWriter(QemuModel qemu, RunRight secondary) {
+        var peer = canReach(secondary) ? findOnAnyServer(secondary) : null;
+        if (peer != null
+                && !peer.role().isSecondary()
+                && !(peer.role() instanceof QemuRole.SyncTarget)) {
+            throw new InvariantViolationException("two writers of one disk: " + qemu.runRight() + " and " + secondary);
+        }
+    }
+
+    private ServerModel peerServer(QemuModel qemu) {
+        return serverOf(qemu.role().peer().orElseThrow());
+    }
+
+    /** The outside world hears of what it has written, if it hears it. */
+    void acknowledgeWrites(QemuModel qemu) {
+        int vm = world.config.vmIndex(qemu.runRight().vm());
+        if (qemu.role().waitsForMirror() && !new MirrorModel(world, localServer).replicateWrites(qemu)) {
+            return;
+        }
+        boolean bypassesBuffer = qemu.role().isPrimary() && !world.config.isEnabled(Rule.ONLY_IPV4);
+        boolean isActive = localServer.hypervisor.isActive(world, qemu);
+        if (!isActive && !(bypassesBuffer && localServer.hypervisor.isOutputOpen(world, qemu) && !qemu.isStopped())) {
+            return;
+        }
+        if (!bypassesBuffer && isConnected(qemu)) {
+            world.diskCopies.replayOnSecondary(localServer.index, peerServer(qemu).index, vm);
+        }
+        checkNoAcknowledgedWriteLost(qemu.runRight(), diskServerIndex(qemu), "is heard");
+        world.diskCopies.acknowledgeWrites(diskServerIndex(qemu), vm);
+    }
+
+    /** The server whose disk its guest uses. */
+    private int diskServerIndex(QemuModel qemu) {
+        return qemu.role() instanceof QemuRole.Borrowing ? peerServer(qemu).index : localServer.index;
+    }
+
+    void checkNoAcknowledgedWriteLost(RunRight runRight, String action) {
+        checkNoAcknowledgedWriteLost(runRight, localServer.index, action);
+    }
+
+    private void checkNoAcknowledgedWriteLost(RunRight runRight, int serverIndex, String action) {
+        if (world.diskCopies.isStale(serverIndex, world.config.vmIndex(runRight.vm()))) {
+            throw new InvariantViolationException("%s %s without an acknowledged write".formatted(runRight, action));
+        }
+    }
+
+    /** COLO's own clean-up: what was held for the second one gets out. */
+    void flushBufferedOutput(QemuModel qemu) {
+        int vm = world.config.vmIndex(qemu.runRight().vm());
+        if (qemu.role().isPrimary()
+                && !qemu.isStopped()
+                && qemu.outputOpenUntil() > localServer.clock(world)
+                && world.diskCopies.hasUnacknowledgedWrites(localServer.index, vm)) {
+            Invariants.checkOutputAllowed(world, localServer, qemu);
+            world.diskCopies.acknowledgeWrites(localServer.index, vm);
+        }
+    }
+
+    // ---- what the hypervisor is told to do
+
+    /**
+     * @param outcome as of {@link HypervisorModel#complete}
+     */
+    void prepare(PendingWork.PrepareSecondary work, int outcome) {
+        var runRight = work.runRight();
+        localServer.pendingWork.remove(work);
+        int leaseExpiry = localServer.leaseExpiryFor(world, runRight);
+        var address =
+                switch (work.purpose()) {
+                    case LOCKSTEP -> LOCKSTEP_ADDRESS;
+                    case MIRROR -> MIRROR_ADDRESS;
+                    case MIGRATION -> MIGRATION_ADDRESS;
+                };
+        var existing = localServer.hypervisor.find(runRight);
+        if (existing != null) {
+            repurposeMirror(existing, work);
+            report(new ReplicaInput.SecondaryPrepared(runRight, work.primary(), address));
+        } else if (outcome == 1 || leaseExpiry <= localServer.clock(world)) {
+            report(new ReplicaInput.StartFailed(runRight, "it could not", true, true));
+        } else if (localServer.hypervisor.hasNewerEpoch(runRight)) {
+            report(new ReplicaInput.StartFailed(runRight, "it comes too late", true, false));
+        } else {
+            localServer.hypervisor.killUpToEpoch(world, runRight.vm(), runRight.epoch());
+            if (world.config.hasPairs()
+                    && !world.diskCopies.recreate(
+                            localServer.index, world.config.vmIndex(runRight.vm()), runRight.epoch())) {
+                report(new ReplicaInput.StartFailed(runRight, "its disks were whole", true, true));
+                return;
+            }
+            var role = PendingWork.initialTargetRole(work.purpose(), work.primary());
+            qemus.add(QemuModel.awaitingSync(runRight, outcome == 2, leaseExpiry, role));
+            report(
+                    outcome == 2
+                            ? new ReplicaInput.StartFailed(runRight, "no answer in time", true, true)
+                            : new ReplicaInput.SecondaryPrepared(runRight, work.primary(), address));
+        }
+    }
+
+    /** Beside a copy of disks there comes to be room for its guest, or none any more. */
+    private void repurposeMirror(QemuModel existing, PendingWork.PrepareSecondary work) {
+        var primary = work.primary();
+        if (work.purpose() == PairPurpose.MIGRATION
+                && existing.role().equals(new QemuRole.Mirror(primary))) {
+            updateQemu(existing.withRole(new QemuRole.MirrorAwaitingGuest(primary)));
+        } else if (work.purpose() == PairPurpose.MIRROR
+                && (existing.role().equals(new QemuRole.MirrorAwaitingGuest(primary))
+                        || existing.role().equals(new QemuRole.MigrationReceived(primary)))) {
+            updateQemu(existing.withRole(new QemuRole.Mirror(primary)));
+        }
+    }
+
+    /** Outcome 2: the other one has all of it, and nobody here knows, so it goes on. */
+    private void migrateToLender(PendingWork.Sync work, QemuModel qemu, int outcome) {
+        var peer = canReach(work.secondary()) ? findOnAnyServer(work.secondary()) : null;
+        boolean isTargetReady =
+                peer != null
+                        && !peer.isStopped()
+                        && !qemu.isStopped()
+                        && peer.role().equals(new QemuRole.MirrorAwaitingGuest(work.runRight()));
+        if (peer != null && isTargetReady && outcome != 1 && qemu.role() instanceof QemuRole.Borrowing) {
+            serverOf(work.secondary()).hypervisor.update(peer.withRole(new QemuRole.MigrationReceived(work.runRight())));
+            if (outcome == 0) {
+                updateQemu(qemu.withRole(new QemuRole.MigratedToLender(work.secondary())));
+            }
+        }
+        localServer.pendingWork.remove(work);
+        var current = Objects.requireNonNull(localServer.hypervisor.find(work.runRight()));
+        report(
+                current.role() instanceof QemuRole.MigratedToLender
+                        ? new ReplicaInput.SyncCompleted(work.runRight(), work.secondary(), List.of())
+                        : new ReplicaInput.SyncFailed(
+                                work.runRight(), work.secondary(), "it broke off", true));
+    }
+
+    /** Outcome 2: it failed, and could not be undone. */
+    void advanceSync(PendingWork.Sync work, int outcome) {
+        var qemu = localServer.hypervisor.find(work.runRight());
+        if (qemu == null) {
+            failSync(work, null, true);
+        } else if (qemu.role() instanceof QemuRole.Borrowing
+                || qemu.role() instanceof QemuRole.MigratedToLender) {
+            migrateToLender(work, qemu, outcome);
+        } else if (qemu.role().isSyncedWith(work.secondary())) {
+            localServer.pendingWork.remove(work);
+            report(new ReplicaInput.SyncCompleted(work.runRight(), work.secondary(), List.of()));
+        } else if (outcome == 2 || qemu.isStopped()) {
+            boolean wasModified = work.started() || qemu.role().peer().isPresent();
+            failSync(work, wasModified ? null : qemu.withRole(new QemuRole.SyncSource(work.secondary())), false);
+        } else if (outcome == 1) {
+            failSync(work, asStandalone(qemu), true);
+        } else if (!work.started()) {
+            startSync(work, asStandalone(qemu));
+        } else if (qemu.role().equals(work.roleAfterCopy())) {
+            completeSync(work, qemu);
+        } else {
+            finishCopy(work, qemu);
+        }
+    }
+
+    private static QemuModel asStandalone(QemuModel qemu) {
+        return qemu.withRole(QemuRole.ALONE).withOutputBlocked(false);
+    }
+
+    private void startSync(PendingWork.Sync work, QemuModel qemu) {
+        boolean hasLease = localServer.leaseExpiryFor(world, work.runRight()) > localServer.clock(world);
+        if (!hasLease || !isSecondaryReady(work)) {
+            failSync(work, qemu, true);
+            return;
+        }
+        updateQemu(qemu.withRole(new QemuRole.SyncSource(work.secondary())));
+        localServer.pendingWork.remove(new PendingWork.UndoSync(work.runRight()));
+        localServer.pendingWork.set(localServer.pendingWork.indexOf(work), work.asStarted());
+        report(new ReplicaInput.SyncProgressed(work.runRight(), work.secondary(), SyncStage.MEMORY, 0));
+    }
+
+    private boolean isSecondaryReady(PendingWork.Sync work) {
+        var peer = canReach(work.secondary()) ? findOnAnyServer(work.secondary()) : null;
+        return peer != null
+                && !peer.isStopped()
+                && !peer.starting()
+                && peer.role().equals(work.expectedTargetRole());
+    }
+
+    /** The last step: from here on both have everything. */
+    private void finishCopy(PendingWork.Sync work, QemuModel qemu) {
+        if (!isSecondaryReady(work)) {
+            failSync(work, asStandalone(qemu), true);
+            return;
+        }
+        var secondaryServer = serverOf(work.secondary());
+        int vm = world.config.vmIndex(work.runRight().vm());
+        if (world.config.hasPairs() && world.config.isEnabled(Rule.LEG_IN_AFTER_SYNC)) {
+            world.diskCopies.sync(localServer.index, secondaryServer.index, vm);
+        }
+        updateQemu(qemu.withRole(work.roleAfterCopy()));
+        if (work.purpose() == PairPurpose.MIRROR) {
+            return;
+        }
+        secondaryServer.hypervisor.update(
+                Objects.requireNonNull(findOnAnyServer(work.secondary()))
+                        .withRole(
+                                work.purpose() == PairPurpose.MIGRATION
+                                        ? new QemuRole.MigrationReceived(work.runRight())
+                                        : new QemuRole.UnconfirmedSecondary(work.runRight())));
+    }
+
+    /** A second one's server sees that it is in lockstep. */
+    private boolean detectLockstep(RunRight runRight) {
+        var qemu = localServer.hypervisor.find(runRight);
+        if (qemu == null
+                || !(qemu.role() instanceof QemuRole.UnconfirmedSecondary(var primary))
+                || qemu.isStopped()
+                || !world.isRunning(localServer.nodeIndex())) {
+            return false;
+        }
+        updateQemu(qemu.withRole(new QemuRole.Secondary(primary)));
+        world.diskCopies.markSynced(localServer.index, world.config.vmIndex(runRight.vm()), runRight.epoch());
+        return true;
+    }
+
+    /** It is not in lockstep as far as its server knows, and may come to be. */
+    boolean isAwaitingSync(PendingWork.AwaitSync work) {
+        var qemu = localServer.hypervisor.find(work.runRight());
+        return qemu != null
+                && (qemu.role().equals(new QemuRole.SyncTarget(work.primary()))
+                        || qemu.role().equals(new QemuRole.UnconfirmedSecondary(work.primary()))
+                        || (qemu.role().equals(new QemuRole.Mirror(work.primary()))
+                                && !canReachNode(work.primary())));
+    }
+
+    private boolean canReachNode(RunRight runRight) {
+        return canReach(runRight) && world.isRunning(serverOf(runRight).nodeIndex());
+    }
+
+    /** Nothing is said of one that is something else by now. */
+    void reportSyncStatus(PendingWork.AwaitSync work, int outcome) {
+        var qemu = localServer.hypervisor.find(work.runRight());
+        if (outcome != 0 || qemu == null) {
+            return;
+        }
+        if (qemu.role().equals(new QemuRole.Mirror(work.primary()))
+                || qemu.role().equals(new QemuRole.MigrationReceived(work.primary()))) {
+            world.diskCopies.markSynced(
+                    localServer.index, world.config.vmIndex(work.runRight().vm()), work.runRight().epoch());
+            report(new ReplicaInput.SecondaryInSync(work.runRight(), work.primary()));
+        } else if (qemu.role().equals(new QemuRole.Secondary(work.primary()))) {
+            report(new ReplicaInput.SecondaryInSync(work.runRight(), work.primary()));
+        }
+    }
+
+    private void completeSync(PendingWork.Sync work, QemuModel qemu) {
+        // What does not reach a copy from here on hangs.
+        if (work.purpose() == PairPurpose.LOCKSTEP && !isConnected(qemu)) {
+            failSync(work, asStandalone(qemu), true);
+            return;
+        }
+        updateQemu(qemu.withRole(work.roleAfterSync()));
+        localServer.pendingWork.remove(work);
+        report(new ReplicaInput.SyncCompleted(work.runRight(), work.secondary(), List.of()));
+    }
+
+    /** Null: it stays as it is. */
+    private void failSync(PendingWork.Sync work, @Nullable QemuModel updated, boolean rolledBack) {
+        localServer.pendingWork.remove(work);
+        if (updated != null) {
+            updateQemu(updated);
+        }
+        report(new ReplicaInput.SyncFailed(work.runRight(), work.secondary(), "it broke off", rolledBack));
+    }
+
+    /** Its guest leaves this server's disk. */
+    void borrow(PendingWork.BorrowDisks work, int outcome) {
+        var qemu = localServer.hypervisor.find(work.runRight());
+        if (qemu != null
+                && outcome == 0
+                && !qemu.isStopped()
+                && qemu.role().equals(new QemuRole.Mirrored(work.mirror(), false))
+                && new MirrorModel(world, localServer).canReachMirror(qemu)) {
+            borrow(qemu);
+            qemu = localServer.hypervisor.find(work.runRight());
+        }
+        boolean isBorrowing =
+                qemu != null
+                        && qemu.role() instanceof QemuRole.Borrowing(var lender, _)
+                        && lender.equals(work.mirror());
+        report(
+                isBorrowing
+                        ? new ReplicaInput.DisksBorrowed(work.runRight(), work.mirror())
+                        : new ReplicaInput.BorrowFailed(
+                                work.runRight(), work.mirror(), "it could not"));
+    }
+
+    private void borrow(QemuModel qemu) {
+        updateQemu(qemu.withRole(new QemuRole.Borrowing(qemu.role().peer().orElseThrow(), false)));
+    }
+
+    /** Where the journal has no say, it does so at once. */
+    void onDiskFailure(QemuModel qemu) {
+        if (qemu.role() instanceof QemuRole.Mirrored
+                && !world.config.isEnabled(Rule.OWN_DISK_OUTDATED_FIRST)) {
+            borrow(qemu);
+        }
+    }
+
+    /** What an earlier process of the node left in the middle. */
+    void undoSync(PendingWork.UndoSync work, int outcome) {
+        localServer.pendingWork.remove(work);
+        var qemu = localServer.hypervisor.find(work.runRight());
+        if (qemu != null
+                && outcome == 0
+                && !qemu.isStopped()
+                && (qemu.role() instanceof QemuRole.SyncSource
+                        || qemu.role() instanceof QemuRole.UnconfirmedMirrored
+                        || qemu.role() instanceof QemuRole.UnconfirmedMigrationSent
+                        || qemu.role().isPrimary())) {
+            updateQemu(asStandalone(qemu));
+        }
+    }
+
+    void goSolo(PendingWork.GoSolo work, int outcome) {
+        var runRight = work.runRight();
+        // Whatever else is being done with it gives up for that.
+        localServer.pendingWork.removeIf(
+                pending -> pending instanceof PendingWork.Sync sync && sync.runRight().equals(runRight));
+        var qemu = localServer.hypervisor.find(runRight);
+        if (qemu != null && !qemu.role().peer().filter(work.loser()::equals).isPresent()) {
+            completeSolo(work);
+            return;
+        }
+        int leaseExpiry = leaseExpiryForSolo(runRight);
+        if (qemu == null
+                || outcome != 0
+                || qemu.isStopped()
+                || leaseExpiry <= localServer.clock(world)
+                || qemu.role().hasNoGuest()
+                || (qemu.role() instanceof QemuRole.MigrationReceived && world.isLockedElsewhere(localServer, runRight.vm()))) {
+            localServer.pendingWork.remove(work);
+            report(new ReplicaInput.GoSoloFailed(runRight, work.loser(), "it could not"));
+            return;
+        }
+        continueAlone(work, qemu.extendedByGrant(leaseExpiry));
+    }
+
+    private int leaseExpiryForSolo(RunRight runRight) {
+        return world.config.isEnabled(Rule.LEASE_BEFORE_SOLO)
+                ? localServer.leaseExpiryFor(world, runRight)
+                : localServer.clock(world) + localServer.leaseTicks;
+    }
+
+    private void continueAlone(PendingWork.GoSolo work, QemuModel qemu) {
+        int vm = world.config.vmIndex(work.runRight().vm());
+        if (qemu.role() instanceof QemuRole.TakingOver) {
+            world.diskCopies.mergeOverlay(localServer.index, vm);
+            updateQemu(asStandalone(qemu));
+            completeSolo(work);
+            return;
+        }
+        checkNoAcknowledgedWriteLost(work.runRight(), "goes on alone");
+        if (qemu.role().isSecondary()) {
+            world.diskCopies.takeOver(localServer.index, vm);
+            updateQemu(qemu.withRole(new QemuRole.TakingOver(work.loser())).withOutputBlocked(false));
+        } else {
+            updateQemu(asStandalone(qemu));
+            completeSolo(work);
+        }
+    }
+
+    private void completeSolo(PendingWork.GoSolo work) {
+        localServer.pendingWork.remove(work);
+        report(new ReplicaInput.WentSolo(work.runRight(), work.loser(), List.of()));
+    }
+
+    // ---- what is noticed
+
+    /**
+     * That the other one is gone, that QEMU hangs, or that they are in lockstep.
+     *
+     * @param spuriousFailure its connections fail although the other one is there
+     */
+    boolean checkReplication(QemuModel qemu, boolean spuriousFailure) {
+        if (qemu.role() instanceof QemuRole.UnconfirmedSecondary) {
+            return detectLockstep(qemu.runRight());
+        }
+        if (qemu.role() instanceof QemuRole.Mirrored || qemu.role() instanceof QemuRole.Borrowing) {
+            return new MirrorModel(world, localServer).checkReplication(qemu, spuriousFailure);
+        }
+        if (!qemu.role().isLockstepConfirmed() || localServer.hasProblem(qemu.runRight())) {
+            return false;
+        }
+        if (qemu.isStopped()) {
+            report(
+                    new ReplicaInput.ProblemDetected(
+                            qemu.runRight(), new VmInput.ReplicaHung(qemu.runRight(), "no answer")));
+            return true;
+        }
+        if (!spuriousFailure && isConnected(qemu)) {
+            return false;
+        }
+        onPeerLost(qemu.runRight(), qemu.role().peer().orElseThrow());
+        return true;
+    }
+
+    /** It stood while nobody here knew what the other one did: mute, it asks who goes on. */
+    void onResumed(QemuModel qemu) {
+        if (qemu.role().isLockstepConfirmed() && world.config.isEnabled(Rule.WAKES_MUTE)) {
+            onPeerLost(qemu.runRight(), qemu.role().peer().orElseThrow());
+        }
+    }
+
+    /** It closes its output and asks whether it goes on alone. */
+    void onPeerLost(RunRight runRight, RunRight peer) {
+        var qemu = localServer.hypervisor.find(runRight);
+        if (qemu != null
+                && qemu.role().isLockstepConfirmed()
+                && world.config.isEnabled(Rule.HELD_FOR_THE_SECOND)) {
+            updateQemu(qemu.withOutputBlocked(true));
+        }
+        if (qemu != null && qemu.role() instanceof QemuRole.Mirrored(var secondary, _)) {
+            updateQemu(qemu.withRole(new QemuRole.Mirrored(secondary, true)));
+        }
+        if (qemu != null && qemu.role() instanceof QemuRole.Borrowing(var lender, _)) {
+            updateQemu(qemu.withRole(new QemuRole.Borrowing(lender, true)));
+        }
+        report(
+                new ReplicaInput.ProblemDetected(
+                        runRight, new VmInput.PeerLost(runRight, peer, "it is gone")));
+    }
+
+    private void updateQemu(QemuModel qemu) {
+        localServer.hypervisor.update(qemu);
+    }
+
+    private void report(ReplicaInput input) {
+        localServer.onReplicaInput(world, input);
+    }
+}

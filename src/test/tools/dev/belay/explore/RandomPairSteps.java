@@ -1,0 +1,90 @@
+package dev.belay.explore;
+
+import dev.belay.explore.Step.Verb;
+import java.util.Optional;
+import java.util.random.RandomGenerator;
+
+/** What a random run has besides when VMs run on two servers. */
+final class RandomPairSteps {
+    private final World world;
+    private final RandomGenerator random;
+    private final int faultRarity;
+
+    RandomPairSteps(World world, RandomGenerator random, int faultRarity) {
+        this.world = world;
+        this.random = random;
+        this.faultRarity = faultRarity;
+    }
+
+    Optional<Step> next() {
+        int roll = random.nextInt(100);
+        if (roll < 30) {
+            return replicaStep(Verb.WRITE, random.nextInt(4) > 0 ? 1 : 0);
+        } else if (roll < 45) {
+            return replicaStep(Verb.NOTICE, 0);
+        } else if (roll < 60) {
+            return Optional.of(
+                    Step.of(
+                            Verb.LISTEN,
+                            random.nextInt(world.servers.length),
+                            random.nextInt(world.config.vms().size()),
+                            heartbeatFault(random.nextInt(4))));
+        } else if (roll < 75) {
+            return linkStep(Verb.MEND_WIRE);
+        }
+        return random.nextInt(faultRarity) == 0 ? randomFault() : Optional.empty();
+    }
+
+    private static int heartbeatFault(int roll) {
+        return roll == 0 ? 1 : roll == 1 ? 2 : 0;
+    }
+
+    /** A copy of memory or disks, or overlays that are written back, take their time. */
+    boolean shouldDelay(PendingWork work) {
+        return (work instanceof PendingWork.Sync || work instanceof PendingWork.GoSolo) && random.nextInt(3) == 0;
+    }
+
+    private Optional<Step> randomFault() {
+        // Of two servers and a witness no two are without a quorum together.
+        if (world.servers.length > 2 && random.nextInt(4) == 0) {
+            return Optional.of(
+                    Step.of(
+                            Verb.ISLAND,
+                            1 + random.nextInt(world.servers.length),
+                            random.nextInt(3) == 0 ? 1 : 0));
+        }
+        return switch (random.nextInt(6)) {
+            case 0, 1 -> linkStep(Verb.CUT_WIRE);
+            case 2 -> replicaStep(Verb.NOTICE, 1);
+            case 3 -> replicaStep(Verb.KILL_QEMU, 0);
+            case 4 -> replicaStep(Verb.STOP_QEMU, 0);
+            default -> randomRequest();
+        };
+    }
+
+    private Optional<Step> randomRequest() {
+        boolean usesMirrors = world.config.mirrored();
+        var request =
+                switch (random.nextInt(5)) {
+                    case 0 -> usesMirrors ? VmRequestKind.PROTECT_SYSTEM : VmRequestKind.PROTECT_RESTART;
+                    case 1, 2 -> usesMirrors ? VmRequestKind.PROTECT_RESTART : VmRequestKind.PROTECT_SYSTEM;
+                    default -> VmRequestKind.SWITCHOVER;
+                };
+        int vm = random.nextInt(world.config.vms().size());
+        return Optional.of(Step.of(Verb.REQUEST, vm, request.ordinal()));
+    }
+
+    private Optional<Step> linkStep(Verb verb) {
+        int first = random.nextInt(world.servers.length);
+        int second = random.nextInt(world.servers.length);
+        return first == second ? Optional.empty() : Optional.of(Step.of(verb, first, second));
+    }
+
+    private Optional<Step> replicaStep(Verb verb, int variant) {
+        var server = world.servers[random.nextInt(world.servers.length)];
+        int replicaCount = server.hypervisor.qemus.size();
+        return replicaCount == 0
+                ? Optional.empty()
+                : Optional.of(Step.of(verb, server.index, random.nextInt(replicaCount), variant));
+    }
+}

@@ -1,0 +1,483 @@
+package dev.belay.explore;
+
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.replica.ReplicaCommand;
+import dev.belay.decision.replica.ReplicaContext;
+import dev.belay.decision.replica.ReplicaInput;
+import dev.belay.decision.replica.ReplicaStateMachine;
+import dev.belay.decision.replica.ReplicaState;
+import dev.belay.decision.server.IncarnationCommand;
+import dev.belay.decision.server.IncarnationInput;
+import dev.belay.decision.server.IncarnationStateMachine;
+import dev.belay.decision.server.IncarnationState;
+import dev.belay.decision.server.ServerInput;
+import dev.belay.decision.server.ServerState;
+import dev.belay.model.Epoch;
+import dev.belay.model.Incarnation;
+import dev.belay.model.LeaseTerms;
+import dev.belay.model.RunRight;
+import dev.belay.model.VmName;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * A server: power, the node's process with the shipped {@link IncarnationStateMachine} and {@link
+ * ReplicaStateMachine} in it, the lease that it keeps, and its disk. What it runs is in {@link HypervisorModel}.
+ * The shells of the two cores and the lease keeper are imitated: they have no rules beyond "in this
+ * order".
+ */
+final class ServerModel {
+    final int index;
+    final WorldConfig config;
+    final HypervisorModel hypervisor;
+    boolean poweredOn = true;
+    int bootCount = 1;
+    IncarnationState incarnationState =
+            new IncarnationState.Reattaching(Incarnation.NONE, false, false);
+    final Map<VmName, ReplicaState> replicas;
+
+    /** What the lease keeper renews. */
+    Incarnation leasedIncarnation = Incarnation.NONE;
+
+    int leaseExpiry;
+
+    /** How many ticks a lease lasts that the node's process asks for. */
+    int leaseTicks;
+
+    /** The same as the configuration has it by now, which the next process will read. */
+    private int configuredLeaseTicks;
+
+    /** By incarnation, as the hypervisor was told. */
+    final Map<Incarnation, Integer> grantExpiries;
+
+    /** Cleaned by this process: nothing of them starts or is extended. */
+    final Set<Incarnation> cleanedUpIncarnations;
+
+    final List<PendingWork> pendingWork;
+
+    /** What is heard of the other ones of pairs, by this process. */
+    private final Map<VmName, PeerMonitor> peerMonitors;
+
+    // the disk
+    private Incarnation savedIncarnation = Incarnation.NONE;
+    private boolean savedCleanedUp;
+    private int savedBootCount = 1;
+    private int savedLeaseTicks;
+    final Map<VmName, Epoch> epochFloors;
+
+    ServerModel(int index, WorldConfig config) {
+        this.index = index;
+        this.config = config;
+        hypervisor = new HypervisorModel(this);
+        leaseTicks = config.leaseTicks();
+        configuredLeaseTicks = leaseTicks;
+        savedLeaseTicks = leaseTicks;
+        replicas = new HashMap<>();
+        grantExpiries = new HashMap<>();
+        cleanedUpIncarnations = new HashSet<>();
+        pendingWork = new ArrayList<>();
+        peerMonitors = new HashMap<>();
+        epochFloors = new HashMap<>();
+    }
+
+    private ServerModel(ServerModel other) {
+        index = other.index;
+        config = other.config;
+        hypervisor = new HypervisorModel(this, other.hypervisor);
+        poweredOn = other.poweredOn;
+        bootCount = other.bootCount;
+        incarnationState = other.incarnationState;
+        replicas = new HashMap<>(other.replicas);
+        leasedIncarnation = other.leasedIncarnation;
+        leaseExpiry = other.leaseExpiry;
+        leaseTicks = other.leaseTicks;
+        configuredLeaseTicks = other.configuredLeaseTicks;
+        grantExpiries = new HashMap<>(other.grantExpiries);
+        cleanedUpIncarnations = new HashSet<>(other.cleanedUpIncarnations);
+        pendingWork = new ArrayList<>(other.pendingWork);
+        peerMonitors = new HashMap<>(other.peerMonitors);
+        savedIncarnation = other.savedIncarnation;
+        savedCleanedUp = other.savedCleanedUp;
+        savedBootCount = other.savedBootCount;
+        savedLeaseTicks = other.savedLeaseTicks;
+        epochFloors = new HashMap<>(other.epochFloors);
+    }
+
+    ServerModel copy() {
+        return new ServerModel(this);
+    }
+
+    int nodeIndex() {
+        return index + 1;
+    }
+
+    String name() {
+        return config.servers().get(index).value();
+    }
+
+    int clock(World world) {
+        return world.clocks[nodeIndex()];
+    }
+
+    // ---- power and process
+
+    void powerOff(World world) {
+        poweredOn = false;
+        hypervisor.qemus.clear();
+        hypervisor.unreportedExits.clear();
+        stopNodeProcess(world);
+    }
+
+    void powerOn() {
+        poweredOn = true;
+        bootCount++;
+    }
+
+    void stopNodeProcess(World world) {
+        world.jvmStates[nodeIndex()] = World.JvmState.DOWN;
+        pendingWork.clear();
+        replicas.clear();
+        incarnationState = new IncarnationState.Reattaching(Incarnation.NONE, false, false);
+        // An answer goes to the process that asked.
+        world.network.removeIf(envelope ->
+                envelope.message() instanceof Message.LeaseReply reply && reply.server() == index);
+        leasedIncarnation = Incarnation.NONE;
+        leaseExpiry = 0;
+        grantExpiries.clear();
+        cleanedUpIncarnations.clear();
+        peerMonitors.clear();
+    }
+
+    /** An operator writes lease terms into the configuration. False: it had them already. */
+    boolean configureLease(boolean useLongerLease) {
+        int previousTicks = configuredLeaseTicks;
+        configuredLeaseTicks = useLongerLease ? config.longerLeaseTicks() : config.leaseTicks();
+        return configuredLeaseTicks != previousTicks;
+    }
+
+    LeaseTerms leaseTerms() {
+        return config.leaseTerms(leaseTicks);
+    }
+
+    void startNodeProcess(World world) {
+        world.jvmStates[nodeIndex()] = World.JvmState.UP;
+        leaseTicks = configuredLeaseTicks;
+        incarnationState =
+                new IncarnationState.Reattaching(savedIncarnation, savedCleanedUp, savedBootCount != bootCount);
+        // Others would wait too shortly for a lease of new terms until the journal has these.
+        boolean canReuseIncarnation = savedBootCount == bootCount && !savedCleanedUp && savedLeaseTicks == leaseTicks;
+        leasedIncarnation = canReuseIncarnation ? savedIncarnation : Incarnation.NONE;
+        if (!config.isEnabled(Rule.FLOOR_ON_DISK)) {
+            epochFloors.clear();
+        }
+        if (!config.isEnabled(Rule.ADOPTION_EXTENDS_NOTHING)) {
+            hypervisor.extendAllDeadlines(clock(world) + leaseTicks);
+        }
+        pendingWork.add(new PendingWork.Reattach());
+    }
+
+    // ---- the lease keeper
+
+    /** Until when the hypervisor may run something of this right; now or before: not at all. */
+    int leaseExpiryFor(World world, RunRight runRight) {
+        int clock = clock(world);
+        return cleanedUpIncarnations.contains(runRight.incarnation())
+                ? clock
+                : grantExpiries.getOrDefault(runRight.incarnation(), clock);
+    }
+
+    void onLeaseReply(World world, Message.LeaseReply reply) {
+        if (!reply.incarnation().equals(leasedIncarnation)) {
+            return;
+        }
+        if (!reply.granted()) {
+            leasedIncarnation = Incarnation.NONE;
+            leaseExpiry = 0;
+            onIncarnationInput(world, new IncarnationInput.LeaseRefused(reply.incarnation()));
+            return;
+        }
+        int leaseStart = config.isEnabled(Rule.LEASE_FROM_SENDING) ? reply.requestedAt() : clock(world);
+        int expiry = leaseStart + leaseTicks;
+        leaseExpiry = Math.max(leaseExpiry, expiry);
+        if (!cleanedUpIncarnations.contains(leasedIncarnation)) {
+            grantExpiries.merge(leasedIncarnation, expiry, Math::max);
+            hypervisor.extendDeadlines(world, leasedIncarnation, expiry);
+        }
+    }
+
+    boolean hasValidLease(World world) {
+        return clock(world) < leaseExpiry;
+    }
+
+    // ---- the shell of IncarnationLife
+
+    void onAdmitted(World world, ServerState.Server admitted) {
+        if (admitted.admits("boot-" + bootCount, leaseTerms())) {
+            onIncarnationInput(world, new IncarnationInput.Admitted(admitted.incarnation()));
+        }
+    }
+
+    void onIncarnationInput(World world, IncarnationInput input) {
+        var transition = IncarnationStateMachine.decide(incarnationState, input);
+        world.traceTransition(nodeIndex(), incarnationState, input, transition.state());
+        incarnationState = transition.state();
+        for (var command : transition.commands()) {
+            execute(world, command);
+        }
+    }
+
+    void onCommand(World world, VmAction.ReplicaCommand command) {
+        if (IncarnationStateMachine.acceptsCommand(incarnationState, command)
+                || (command instanceof VmAction.StartReplica
+                        && !config.isEnabled(Rule.RIGHT_INCARNATION))) {
+            onReplicaInput(world, new ReplicaInput.CommandReceived(command));
+        }
+    }
+
+    private void execute(World world, IncarnationCommand command) {
+        switch (command) {
+            case IncarnationCommand.Persist(var incarnation, var cleanedUp) -> {
+                savedIncarnation = incarnation;
+                savedCleanedUp = cleanedUp && config.isEnabled(Rule.CLEAN_ON_DISK);
+                savedBootCount = bootCount;
+                savedLeaseTicks = leaseTicks;
+            }
+            case IncarnationCommand.HoldLease(var incarnation) -> {
+                if (!leasedIncarnation.equals(incarnation)) {
+                    leasedIncarnation = incarnation;
+                    leaseExpiry = 0;
+                }
+            }
+            case IncarnationCommand.Join(var heldIncarnation, var cleanedUp) ->
+                    world.send(
+                            nodeIndex(),
+                            new Message.ToServer(
+                                    index,
+                                    new ServerInput.Join(
+                                            "boot-" + bootCount,
+                                            WorldConfig.SERVER_MEMORY_MIB,
+                                            heldIncarnation,
+                                            cleanedUp,
+                                            leaseTerms(),
+                                            Optional.empty())));
+            case IncarnationCommand.Reattach() -> {
+                if (!pendingWork.contains(new PendingWork.Reattach())) {
+                    pendingWork.add(new PendingWork.Reattach());
+                }
+            }
+            case IncarnationCommand.KillAllReplicas _ -> {
+                cleanedUpIncarnations.addAll(grantExpiries.keySet());
+                replicas.clear();
+                peerMonitors.clear();
+                pendingWork.clear();
+                if (config.isEnabled(Rule.CLEAN_BEFORE_SUCCESSION)) {
+                    pendingWork.add(new PendingWork.CleanUp());
+                } else {
+                    onIncarnationInput(world, new IncarnationInput.CleanupCompleted());
+                }
+            }
+            case IncarnationCommand.ShutDownGuests() -> {
+                for (var qemu : List.copyOf(hypervisor.qemus)) {
+                    hypervisor.kill(world, qemu, VmInput.Cause.POWERED_OFF);
+                }
+                onIncarnationInput(world, new IncarnationInput.GuestsShutDown());
+            }
+            case IncarnationCommand.SignOff(var incarnation) ->
+                    world.send(
+                            nodeIndex(),
+                            new Message.ToServer(index, new ServerInput.SignedOff(incarnation)));
+        }
+    }
+
+    // ---- the shell of ReplicaLife
+
+    void onReplicaInput(World world, ReplicaInput input) {
+        var vm = input.runRight().vm();
+        var state =
+                replicas.getOrDefault(vm, ReplicaState.of(vm, epochFloors.getOrDefault(vm, Epoch.NONE)));
+        var transition = ReplicaStateMachine.decide(state, context(world, input), input);
+        world.traceTransition(nodeIndex(), state.phase(), input, transition.state().phase());
+        replicas.put(vm, transition.state());
+        for (var command : transition.commands()) {
+            execute(world, vm, transition.state(), command);
+        }
+        transition.state()
+                .activePair()
+                .ifPresentOrElse(
+                        pair -> peerMonitors.merge(vm, PeerMonitor.of(pair, clock(world)), PeerMonitor::of),
+                        () -> peerMonitors.remove(vm));
+    }
+
+    private ReplicaContext context(World world, ReplicaInput input) {
+        boolean skipsLeaseCheck =
+                !config.isEnabled(Rule.LEASE_BEFORE_START)
+                        && input instanceof ReplicaInput.CommandReceived(VmAction.StartReplica _);
+        return new ReplicaContext(
+                hasValidLease(world) || skipsLeaseCheck, hypervisor.isRunning(input.runRight()), Optional.empty());
+    }
+
+    /** Trouble of a replica is told once, and again when it is asked for. */
+    boolean hasProblem(RunRight runRight) {
+        var state = replicas.get(runRight.vm());
+        return state == null
+                || !(state.phase() instanceof ReplicaState.Running running)
+                || !running.runRight().equals(runRight)
+                || running.problem().isPresent();
+    }
+
+    // ---- the shell of PairSilence
+
+    /**
+     * False: there is none to listen to.
+     *
+     * @param heartbeatFault 1: what the other one said since is lost; 2: that it vouches comes late
+     */
+    boolean checkPeer(World world, VmName vm, int heartbeatFault) {
+        var monitor = peerMonitors.get(vm);
+        if (monitor == null || !world.isRunning(nodeIndex())) {
+            return false;
+        }
+        var pair = monitor.pair();
+        var peerServer = world.servers[config.serverIndex(pair.peer().server())];
+        boolean heartbeatReceived =
+                heartbeatFault != 1
+                        && world.areConnected(index, peerServer.index)
+                        && world.isRunning(peerServer.nodeIndex())
+                        && peerServer.peerMonitors.get(vm) instanceof PeerMonitor other
+                        && other.sendsHeartbeatsTo(pair);
+        var check = monitor.check(clock(world), heartbeatReceived);
+        peerMonitors.put(vm, check.next());
+        monitor.pendingVouch().ifPresent(requestedAt -> extendByVouch(vm, requestedAt));
+        if (heartbeatReceived && !check.next().hasReportedSilence() && peerServer.canVouch(pair.peer(), pair.local())) {
+            if (heartbeatFault == 2) {
+                peerMonitors.put(vm, check.next().with(Optional.of(clock(world))));
+            } else {
+                peerMonitors.put(vm, check.next().with(Optional.empty()));
+                extendByVouch(vm, clock(world));
+            }
+        }
+        if (check.becameSilent()) {
+            new PairModel(world, this).onPeerLost(pair.local(), pair.peer());
+        }
+        return true;
+    }
+
+    /** Whether it runs here in lockstep with that one, for all that this server knows. */
+    private boolean canVouch(RunRight runRight, RunRight peer) {
+        var qemu = hypervisor.find(runRight);
+        var monitor = peerMonitors.get(runRight.vm());
+        return qemu != null
+                && qemu.lockstepCommitted()
+                && qemu.role().isLockstepConfirmed()
+                && qemu.role().peer().filter(peer::equals).isPresent()
+                && !qemu.paused()
+                && !cleanedUpIncarnations.contains(runRight.incarnation())
+                && monitor != null
+                && monitor.pair().local().equals(runRight)
+                && !monitor.hasReportedSilence()
+                && !hasProblem(runRight);
+    }
+
+    /** By the other one's word, for a lease from when it was asked. */
+    private void extendByVouch(VmName vm, int requestedAt) {
+        var pair = java.util.Objects.requireNonNull(peerMonitors.get(vm)).pair();
+        var qemu = hypervisor.find(pair.local());
+        if (qemu != null && canVouch(pair.local(), pair.peer())) {
+            hypervisor.update(
+                    config.isEnabled(Rule.WOKEN_BY_THE_QUORUM)
+                            ? qemu.extendedByVouch(requestedAt + leaseTicks)
+                            : qemu.extendedByGrant(requestedAt + leaseTicks));
+        }
+    }
+
+    private void execute(World world, VmName vm, ReplicaState state, ReplicaCommand command) {
+        switch (command) {
+            case ReplicaCommand.PersistEpochFloor(var floor) -> epochFloors.put(vm, floor);
+            case ReplicaCommand.Launch(var runRight, _, var history) ->
+                    pendingWork.add(new PendingWork.Launch(runRight, history));
+            case ReplicaCommand.Terminate(var runRight, _) -> {
+                boolean isCleanup = state.phase() instanceof ReplicaState.CleaningUp;
+                if (isCleanup && !config.isEnabled(Rule.CLEAR_FAILED_STARTS)) {
+                    pendingWork.add(new PendingWork.Notify(new ReplicaInput.StopCompleted(runRight)));
+                } else {
+                    pendingWork.add(new PendingWork.Terminate(runRight, isCleanup));
+                }
+            }
+            case ReplicaCommand.Prepare(var runRight, var primary, var purpose, _, _) ->
+                    pendingWork.add(new PendingWork.PrepareSecondary(runRight, primary, purpose));
+            case ReplicaCommand.AwaitSync(var runRight, var primary) -> {
+                if (!pendingWork.contains(new PendingWork.AwaitSync(runRight, primary))) {
+                    pendingWork.add(new PendingWork.AwaitSync(runRight, primary));
+                }
+            }
+            case ReplicaCommand.Sync(var runRight, var secondary, var endpoint) ->
+                    pendingWork.add(new PendingWork.Sync(runRight, secondary, endpoint.purpose(), false));
+            case ReplicaCommand.GoSolo(var runRight, var loser) ->
+                    pendingWork.add(new PendingWork.GoSolo(runRight, loser));
+            case ReplicaCommand.Borrow(var runRight, var mirror) ->
+                    pendingWork.add(new PendingWork.BorrowDisks(runRight, mirror));
+            // What a guest reads the explorer does not model, nor what a checkpoint is good for.
+            case ReplicaCommand.InsertIsos _ -> {}
+            case ReplicaCommand.CheckJob(var job) -> send(world, vm, new VmInput.DiskJobFinished(job));
+            case ReplicaCommand.CancelCopy _ -> {} // Any start may fail in this model.
+            case ReplicaCommand.GrowDisks(var runRight, var disks) ->
+                    send(world, vm, new VmInput.DisksGrown(runRight, disks));
+            case ReplicaCommand.TakeCheckpoint(var runRight, var secondary, var userRequested) ->
+                    send(world, vm, new VmInput.HandOver(runRight, secondary, userRequested));
+            case ReplicaCommand.RecordLockstep(var runRight, var peer) -> {
+                var qemu = hypervisor.find(runRight);
+                if (qemu != null
+                        && qemu.role().isLockstepConfirmed()
+                        && qemu.role().peer().filter(peer::equals).isPresent()) {
+                    hypervisor.update(qemu.withLockstepCommitted());
+                }
+            }
+            case ReplicaCommand.NotifyEntity(var input) -> send(world, vm, input);
+        }
+    }
+
+    private void send(World world, VmName vm, VmInput input) {
+        world.send(nodeIndex(), new Message.ToVm(config.vmIndex(vm), input));
+    }
+
+    void onReplicaExited(World world, RunRight runRight, VmInput.Cause cause) {
+        if (world.jvmStates[nodeIndex()] == World.JvmState.DOWN) {
+            hypervisor.unreportedExits.add(runRight);
+        } else {
+            pendingWork.add(new PendingWork.Notify(new ReplicaInput.Exited(runRight, cause, "it ended")));
+        }
+    }
+
+    List<Object> stateKey(World world) {
+        int clock = clock(world);
+        var remainingTicks = new HashMap<Incarnation, Integer>();
+        grantExpiries.forEach((incarnation, expiry) -> remainingTicks.put(incarnation, Math.max(0, expiry - clock)));
+        return List.of(
+                poweredOn,
+                bootCount,
+                incarnationState,
+                Map.copyOf(replicas),
+                leasedIncarnation,
+                Math.max(0, leaseExpiry - clock),
+                remainingTicks,
+                Set.copyOf(cleanedUpIncarnations),
+                List.copyOf(pendingWork),
+                List.of(savedIncarnation, savedCleanedUp, savedBootCount),
+                List.of(savedLeaseTicks, leaseTicks, configuredLeaseTicks),
+                Map.copyOf(epochFloors),
+                relativeMonitors(clock),
+                hypervisor.stateKey(clock));
+    }
+
+    private Map<VmName, PeerMonitor> relativeMonitors(int clock) {
+        var monitors = new HashMap<VmName, PeerMonitor>();
+        peerMonitors.forEach((vm, monitor) -> monitors.put(vm, monitor.relativeTo(clock, leaseTicks)));
+        return monitors;
+    }
+}

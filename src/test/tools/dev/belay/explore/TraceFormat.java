@@ -1,0 +1,130 @@
+package dev.belay.explore;
+
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.replica.ReplicaInput;
+import dev.belay.decision.replica.ReplicaState;
+import dev.belay.decision.server.IncarnationInput;
+import dev.belay.decision.server.IncarnationState;
+import dev.belay.decision.server.ServerInput;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.RunRight;
+import java.util.Optional;
+
+/** What happens, in a few words each: for traces and expected logs. */
+final class TraceFormat {
+    private TraceFormat() {}
+
+    static String describe(Object value) {
+        var name = value.getClass().getSimpleName();
+        return switch (value) {
+            case IncarnationInput.Admitted(var incarnation) -> name + " " + incarnation;
+            case IncarnationInput.CleanUp(var upTo, _) -> name + " " + upTo;
+            case IncarnationInput.LeaseRefused(var incarnation) -> name + " " + incarnation;
+            case ReplicaInput.CommandReceived(var command) -> commandName(command) + " " + command.runRight().epoch();
+            case ReplicaInput input -> name + " " + input.runRight().epoch();
+            case VmInput.ReplicaGone(var runRight, var cause, _) ->
+                    name + " " + runRight.epoch() + " " + cause;
+            case VmInput.ReplicaStarted(var runRight, _, _) -> name + " " + runRight.epoch();
+            case VmInput.ReplicaStartFailed(var runRight, var reason, _, _) ->
+                    name + " " + runRight.epoch() + " (" + reason + ")";
+            case VmInput.ReplicaSeen(var runRight) -> name + " " + runRight;
+            case VmInput.GuestPanicked(var runRight) -> name + " " + runRight.epoch();
+            case VmInput.DiskFailed(var runRight, var disk, _) ->
+                    name + " " + runRight.epoch() + " " + disk;
+            case VmInput.SecondaryReady(var runRight, _) -> name + " " + runRight.epoch();
+            case VmInput.SyncCompleted(_, var secondary, _) -> name + " " + secondary.epoch();
+            case VmInput.SyncConfirmed(_, var secondary) -> name + " " + secondary.epoch();
+            case VmInput.SyncFailed(_, var secondary, var reason) ->
+                    name + " " + secondary.epoch() + " (" + reason + ")";
+            case VmInput.PeerLost(var runRight, var peer, _) ->
+                    name + " " + runRight.epoch() + " of " + peer.epoch();
+            case VmInput.ReplicaHung(var runRight, _) -> name + " " + runRight.epoch();
+            case VmInput.SoloDone(var winner, var loser, _) ->
+                    name + " " + winner.epoch() + " without " + loser.epoch();
+            case VmInput.Reserved(var server, _, var epoch) -> name + " " + epoch + " on " + server;
+            case VmInput.ReservationRefused(var server, var epoch, var reason) ->
+                    name + " " + epoch + " by " + server + " (" + reason + ")";
+            case VmInput.PeerVouchExpired(var peer) -> name + " " + peer.epoch();
+            case VmInput.ServerLost(var server, var incarnation, _) ->
+                    name + " " + server + incarnation;
+            case VmInput.FenceProved(var server, var incarnation, var proof) ->
+                    name + " " + server + incarnation + " by " + proof.kind();
+            case ServerInput.Join(_, _, var heldIncarnation, var cleanedUp, _, _) ->
+                    name + " " + heldIncarnation + (cleanedUp ? " clean" : "");
+            case ServerInput.Lost lost -> name + " " + lost.vanishedServers() + " of " + lost.totalServers();
+            case ServerInput.FenceAgentFinished(_, var poweredOff, _) -> name + (poweredOff ? " off" : " failed");
+            default -> name;
+        };
+    }
+
+    private static String commandName(VmAction.ReplicaCommand command) {
+        return switch (command) {
+            case VmAction.StartReplica _, VmAction.PrepareSecondary _ -> "Start";
+            case VmAction.StopReplica _ -> "Stop";
+            default -> command.getClass().getSimpleName();
+        };
+    }
+
+    static String transition(Object before, Object after) {
+        return state(before) + " -> " + state(after);
+    }
+
+    static String state(Object state) {
+        var name = state.getClass().getSimpleName();
+        return switch (state) {
+            case VmState vm ->
+                    name + placement(RunRights.current(vm)) + placement(RunRights.secondary(vm)) + candidate(vm);
+            case ServerState.Live live -> name + " " + live.server().incarnation();
+            case ServerState.Suspect suspect -> name + " " + suspect.server().incarnation();
+            case ServerState.Fencing fencing -> name + " " + fencing.server().incarnation();
+            case ServerState.Fenced(var server, var proof, _, _) ->
+                    name + " " + server.incarnation() + " by " + proof.kind();
+            case IncarnationState.Joining(var heldIncarnation, var cleanedUp) ->
+                    name + " " + heldIncarnation + (cleanedUp ? " clean" : "");
+            case IncarnationState incarnationState -> name + " " + incarnationState.lastIncarnation();
+            case ReplicaState.Starting(var runRight, _) ->
+                    name + " " + runRight.vm() + " " + runRight.epoch();
+            case ReplicaState.Running(var runRight, _, var problem, var role) ->
+                    name
+                            + " "
+                            + runRight.vm()
+                            + " "
+                            + runRight.epoch()
+                            + role(role)
+                            + (problem.isPresent() ? " in trouble" : "");
+            case ReplicaState.Stopping(var runRight, _, _) ->
+                    name + " " + runRight.vm() + " " + runRight.epoch();
+            case ReplicaState.CleaningUp(var runRight, _, _) ->
+                    name + " " + runRight.vm() + " " + runRight.epoch();
+            case ReplicaState.Terminated(var runRight, _) -> name + " " + runRight.vm() + " " + runRight.epoch();
+            default -> name;
+        };
+    }
+
+    private static String placement(Optional<RunRight> runRight) {
+        return runRight.map(r -> " " + r.epoch() + " on " + r.server() + r.incarnation()).orElse("");
+    }
+
+    private static String candidate(VmState state) {
+        return switch (state) {
+            case VmState.Placing placing -> " on " + placing.candidate();
+            case VmState.Pairing pairing -> " with " + pairing.candidate();
+            default -> "";
+        };
+    }
+
+    private static String role(ReplicaState.PairRole role) {
+        return switch (role) {
+            case ReplicaState.Alone _ -> "";
+            case ReplicaState.Syncing(var secondary, _) -> " raises " + secondary.epoch();
+            case ReplicaState.Primary(var secondary) -> " leads " + secondary.epoch();
+            case ReplicaState.Secondary(var primary, _) -> " follows " + primary.epoch();
+            case ReplicaState.Borrowing(var lender, _, _) -> " borrows from " + lender.epoch();
+            case ReplicaState.MigratingToLender(var lender, _) -> " goes to " + lender.epoch();
+            case ReplicaState.GoingSolo(var loser, _, _) -> " leaves " + loser.epoch();
+        };
+    }
+}

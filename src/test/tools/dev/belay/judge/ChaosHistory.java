@@ -1,0 +1,266 @@
+package dev.belay.judge;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What was recorded while faults went on, put together from its lines.
+ *
+ * @param requests in the order in which they were asked
+ * @param disks what was read from each copy of a VM's disk at the end: its lines by number; only
+ *     what was read to its end
+ * @param arpProbes by VM, the questions who has its address, asked over and over
+ * @param initialLineCounts how many lines a VM's disk had before
+ * @param unprobedVms VMs of which nobody could ask who has their address
+ * @param stalls spans in which the machine itself stood still
+ * @param samples what the cluster said of each VM, in the order of time
+ * @param end the time of the last line
+ */
+record ChaosHistory(
+        List<ClientRequest> requests,
+        List<RecordedFault> faults,
+        Map<String, List<VmStatusSample>> samples,
+        Map<VmDiskCopy, Map<Long, String>> disks,
+        Map<String, List<ArpProbe>> arpProbes,
+        Map<String, Long> initialLineCounts,
+        Set<String> unprobedVms,
+        List<Span> stalls,
+        List<RecordedRevert> reverts,
+        long begin,
+        long end) {
+
+    /**
+     * A question who has a VM's address.
+     *
+     * @param replyTimes when each came; if there are several, so many copies are heard
+     */
+    record ArpProbe(long sentAt, List<Long> replyTimes) {}
+
+    /** A VM's disk, as read on one server. */
+    record VmDiskCopy(String vm, String server) {}
+
+    record Span(long from, long to) {
+        long length() {
+            return to - from;
+        }
+
+        boolean overlaps(long begin, long end) {
+            return from <= end && to >= begin;
+        }
+    }
+
+    /**
+     * Reads a history. What stands behind the last end of a line is left out: a run that was killed
+     * wrote it.
+     */
+    static ChaosHistory read(Path file) throws IOException {
+        var reader = new Reader();
+        try (var in = Files.newBufferedReader(file)) {
+            var line = new StringBuilder();
+            for (int nextChar = in.read(); nextChar >= 0; nextChar = in.read()) {
+                if (nextChar != '\n') {
+                    line.append((char) nextChar);
+                } else {
+                    reader.accept(HistoryLine.parse(line.toString()));
+                    line.setLength(0);
+                }
+            }
+        }
+        return reader.build();
+    }
+
+    static ChaosHistory of(Stream<HistoryLine> lines) {
+        var reader = new Reader();
+        lines.forEach(reader::accept);
+        return reader.build();
+    }
+
+    /** What the cluster last said of a VM by then. */
+    Optional<VmStatusSample> latestSample(String vm, long at) {
+        var samples = samplesOf(vm);
+        int low = 0;
+        int high = samples.size();
+        while (low < high) {
+            int middle = (low + high) >>> 1;
+            if (samples.get(middle).at() <= at) {
+                low = middle + 1;
+            } else {
+                high = middle;
+            }
+        }
+        return low == 0 ? Optional.empty() : Optional.of(samples.get(low - 1));
+    }
+
+    /** What the cluster said of this VM, in the order of time. */
+    List<VmStatusSample> samplesOf(String vm) {
+        return samples.getOrDefault(vm, List.of());
+    }
+
+    /** For how long the machine stood still around this span, in ns. */
+    long stalledNanos(long from, long to) {
+        return stalls.stream().filter(stall -> stall.overlaps(from, to)).mapToLong(Span::length).sum();
+    }
+
+    boolean wasStalled(long from, long to) {
+        return stalls.stream().anyMatch(stall -> stall.overlaps(from, to));
+    }
+
+    List<String> vms() {
+        return Stream.concat(requests.stream().map(ClientRequest::vm), samples.keySet().stream())
+                .distinct()
+                .sorted()
+                .toList();
+    }
+
+    private static final class Reader {
+        private final Map<String, ClientRequest> requests = new LinkedHashMap<>();
+        private final Map<String, RecordedFault> faults = new LinkedHashMap<>();
+        private final Map<String, List<VmStatusSample>> samples = new LinkedHashMap<>();
+        private final Map<VmDiskCopy, Map<Long, String>> disks = new LinkedHashMap<>();
+        private final Map<String, Map<Long, ArpProbe>> arpProbes = new LinkedHashMap<>();
+        private final Set<VmDiskCopy> fullyReadDisks = new HashSet<>();
+        private final Map<String, Long> initialLineCounts = new HashMap<>();
+        private final Set<String> unprobedVms = new TreeSet<>();
+        private final List<Span> stalls = new ArrayList<>();
+        private final Map<String, RecordedRevert> reverts = new HashMap<>();
+        private long begin = Long.MAX_VALUE;
+        private long end = Long.MIN_VALUE;
+
+        void accept(HistoryLine line) {
+            begin = Math.min(begin, line.at());
+            end = Math.max(end, line.at());
+            switch (line.event()) {
+                case "ask" -> requests.put(requestKey(line), parseRequest(line));
+                case "got" -> {
+                    var reply = new ClientRequest.Reply(line.at(), line.field("text"));
+                    requests.compute(requestKey(line), (_, request) -> requireRequest(line, request).withReply(reply));
+                }
+                case "lost" -> {
+                    var loss = new ClientRequest.ConnectionLoss(line.at(), line.optionalField("text").orElse(""));
+                    requests.compute(requestKey(line), (_, request) -> requireRequest(line, request).withLoss(loss));
+                }
+                case "begin" ->
+                        faults.put(
+                                line.field("id"),
+                                new RecordedFault(
+                                        line.field("kind"),
+                                        listField(line, "on"),
+                                        listField(line, "vm"),
+                                        line.optionalField("about")
+                                                .or(() -> line.optionalField("vm"))
+                                                .orElse(""),
+                                        line.at(),
+                                        RecordedFault.NEVER,
+                                        false));
+                case "off" ->
+                        faults.computeIfPresent(
+                                line.field("id"), (_, fault) -> fault.withRepairTime(line.at()));
+                case "refused" ->
+                        faults.computeIfPresent(line.field("id"), (_, fault) -> fault.asRefused());
+                case "claim" ->
+                        samples.computeIfAbsent(line.field("vm"), _ -> new ArrayList<>())
+                                .add(
+                                        new VmStatusSample(
+                                                line.at(),
+                                                line.field("vm"),
+                                                line.field("level"),
+                                                line.field("protection"),
+                                                line.optionalField("on").orElse("")));
+                case "line" ->
+                        disks.computeIfAbsent(diskCopyOf(line), _ -> new TreeMap<>())
+                                .put(line.longField("n"), line.field("text"));
+                case "file" -> disks.put(diskCopyOf(line), new TreeMap<>());
+                case "whole" -> fullyReadDisks.add(diskCopyOf(line));
+                case "had" -> initialLineCounts.put(line.field("vm"), line.longField("lines"));
+                case "revert" ->
+                        reverts.computeIfAbsent(
+                                        line.field("id"),
+                                        _ -> new RecordedRevert(line.field("vm"), new HashMap<>()))
+                                .stages()
+                                .put(line.field("stage"), line.at());
+                case "blind" -> unprobedVms.add(line.field("vm"));
+                case "who-has" ->
+                        arpProbes.computeIfAbsent(line.field("vm"), _ -> new LinkedHashMap<>())
+                                .put(line.longField("id"), new ArpProbe(line.at(), new ArrayList<>()));
+                case "is-at" ->
+                        Optional.ofNullable(arpProbes.get(line.field("vm")))
+                                .map(probes -> probes.get(line.longField("id")))
+                                .ifPresent(probe -> probe.replyTimes().add(line.at()));
+                case "wait" ->
+                        stalls.add(new Span(line.at() - line.longField("ms") * 1_000_000, line.at()));
+                default -> {
+                    // All else that was noted is for people.
+                }
+            }
+        }
+
+        private static ClientRequest requireRequest(HistoryLine line, @Nullable ClientRequest request) {
+            if (request == null) {
+                throw new IllegalArgumentException(
+                        "No matching request before '" + line.format() + "'");
+            }
+            return request;
+        }
+
+        private static String requestKey(HistoryLine line) {
+            return line.source() + " " + line.field("id");
+        }
+
+        private static VmDiskCopy diskCopyOf(HistoryLine line) {
+            return new VmDiskCopy(line.field("vm"), line.field("from"));
+        }
+
+        private static List<String> listField(HistoryLine line, String field) {
+            return line.optionalField(field)
+                    .map(value -> Arrays.stream(value.split(",")).toList())
+                    .orElse(List.of());
+        }
+
+        private static ClientRequest parseRequest(HistoryLine line) {
+            return new ClientRequest(
+                    line.field("vm"),
+                    line.optionalField("from").orElse(ClientRequest.EXTERNAL_NETWORK),
+                    line.source() + " " + line.field("conn"),
+                    (int) line.longField("port"),
+                    line.field("text"),
+                    line.at(),
+                    Optional.empty(),
+                    Optional.empty());
+        }
+
+        ChaosHistory build() {
+            disks.keySet().retainAll(fullyReadDisks);
+            return new ChaosHistory(
+                    List.copyOf(requests.values()),
+                    List.copyOf(faults.values()),
+                    samples,
+                    disks,
+                    arpProbes.entrySet().stream()
+                            .collect(
+                                    Collectors.toMap(
+                                            Map.Entry::getKey,
+                                            entry -> List.copyOf(entry.getValue().values()))),
+                    initialLineCounts,
+                    unprobedVms,
+                    List.copyOf(stalls),
+                    List.copyOf(reverts.values()),
+                    begin,
+                    end);
+        }
+    }
+}

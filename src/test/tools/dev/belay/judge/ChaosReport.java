@@ -1,0 +1,92 @@
+package dev.belay.judge;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * What a run tried, and what it cost the clients.
+ *
+ * @param downtimes by level: how long clients had to wait during each fault, in ms, the shortest
+ *     first
+ */
+record ChaosReport(CoverageMatrix coverage, Map<String, List<Long>> downtimes, Duration runDuration) {
+    /** A run of this length has had the time for everything. */
+    private static final Duration FULL_COVERAGE_DURATION = Duration.ofHours(1);
+
+    /** What a fault does shows within this time after it was mended. */
+    private static final long RECOVERY_WINDOW_NANOS = Duration.ofSeconds(10).toNanos();
+
+    static ChaosReport of(ChaosHistory history) {
+        Map<String, List<Long>> downtimes = new TreeMap<>();
+        for (var vm : history.vms()) {
+            var level = levelOf(history, vm);
+            var replyTimes = replyTimes(history, vm);
+            for (var fault : history.faults()) {
+                if (fault.to() != RecordedFault.NEVER && !fault.vms().contains(vm)) {
+                    downtimes.computeIfAbsent(level, _ -> new ArrayList<>())
+                            .add(longestGapMillis(replyTimes, fault.from(), fault.to() + RECOVERY_WINDOW_NANOS));
+                }
+            }
+        }
+        downtimes.values().forEach(millis -> millis.sort(Long::compare));
+        return new ChaosReport(
+                CoverageMatrix.of(history),
+                downtimes,
+                Duration.ofNanos(Math.max(0, history.end() - history.begin())));
+    }
+
+    private static String levelOf(ChaosHistory history, String vm) {
+        return history.latestSample(vm, Long.MAX_VALUE).map(VmStatusSample::level).orElse("?");
+    }
+
+    /** The times of all answers to clients outside. */
+    private static long[] replyTimes(ChaosHistory history, String vm) {
+        return history.requests().stream()
+                .filter(request -> request.vm().equals(vm))
+                .filter(request -> request.network().equals(ClientRequest.EXTERNAL_NETWORK))
+                .flatMap(request -> request.reply().stream())
+                .mapToLong(ClientRequest.Reply::at)
+                .sorted()
+                .toArray();
+    }
+
+    private static long longestGapMillis(long[] replyTimes, long from, long to) {
+        int searchResult = Arrays.binarySearch(replyTimes, from);
+        long previousReplyAt = from;
+        long maxGap = 0;
+        for (int i = searchResult < 0 ? -searchResult - 1 : searchResult; i < replyTimes.length && replyTimes[i] < to; i++) {
+            maxGap = Math.max(maxGap, replyTimes[i] - previousReplyAt);
+            previousReplyAt = replyTimes[i];
+        }
+        return Math.max(maxGap, to - previousReplyAt) / 1_000_000;
+    }
+
+    /** What a long run left out, though it had the time for everything. */
+    List<String> missingCoverage() {
+        return runDuration.compareTo(FULL_COVERAGE_DURATION) >= 0 ? coverage.missingCombinations() : List.of();
+    }
+
+    List<String> lines() {
+        var lines = new ArrayList<>(coverage.formatTable());
+        lines.add("%-18s%12s%12s%12s".formatted("downtime, s", "median", "99 %", "longest"));
+        downtimes.forEach((level, millis) ->
+                lines.add(
+                        "%-18s%12s%12s%12s"
+                                .formatted(
+                                        level.toLowerCase(Locale.ROOT),
+                                        percentileSeconds(millis, 0.5),
+                                        percentileSeconds(millis, 0.99),
+                                        percentileSeconds(millis, 1))));
+        return lines;
+    }
+
+    private static String percentileSeconds(List<Long> sortedMillis, double fraction) {
+        int index = (int) Math.ceil(fraction * sortedMillis.size()) - 1;
+        return "%.2f".formatted(sortedMillis.get(Math.max(0, index)) / 1e3);
+    }
+}

@@ -1,0 +1,101 @@
+package dev.belay.judge;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/**
+ * How often each kind of fault met each level. A fault meets a VM if it hits that VM, the server
+ * that runs it, or the whole machine; one that hits the witness or a second copy meets none.
+ */
+public final class CoverageMatrix {
+    private static final List<String> ALL_LEVELS = List.of("RESTART", "COMPONENT", "SYSTEM");
+
+    /** This fault is told by its server, but hits only the VM that it is about. */
+    private static final String QEMU_KILLED = "qemu-killed";
+
+    private final Map<String, Map<String, Integer>> hitCounts = new TreeMap<>();
+    private final Set<String> levelsInUse = new TreeSet<>();
+
+    private CoverageMatrix() {}
+
+    /** The sum of several runs. */
+    public static CoverageMatrix of(List<Path> historyFiles) throws IOException {
+        var matrix = new CoverageMatrix();
+        for (var history : historyFiles) {
+            matrix.add(ChaosHistory.read(history));
+        }
+        return matrix;
+    }
+
+    static CoverageMatrix of(ChaosHistory history) {
+        var matrix = new CoverageMatrix();
+        matrix.add(history);
+        return matrix;
+    }
+
+    private void add(ChaosHistory history) {
+        for (var fault : history.faults()) {
+            var row = hitCounts.computeIfAbsent(fault.kind(), _ -> new TreeMap<>());
+            for (var vm : history.vms()) {
+                history.latestSample(vm, fault.from())
+                        .ifPresent(sample -> {
+                            levelsInUse.add(sample.level());
+                            if (fault.countsAsTested() && hits(fault, sample)) {
+                                row.merge(sample.level(), 1, Integer::sum);
+                            }
+                        });
+            }
+        }
+    }
+
+    private static boolean hits(RecordedFault fault, VmStatusSample sample) {
+        if (!fault.vms().isEmpty()) {
+            return fault.vms().contains(sample.vm());
+        }
+        return (fault.nodes().isEmpty() || fault.nodes().contains(sample.server()))
+                && (!fault.kind().equals(QEMU_KILLED) || fault.targetVm().equals(sample.vm()));
+    }
+
+    /** The empty cells, for the levels that any VM had. */
+    public List<String> missingCombinations() {
+        var missing = new ArrayList<String>();
+        hitCounts.forEach((kind, row) ->
+                levelsInUse.stream()
+                        .filter(level -> !row.containsKey(level))
+                        .forEach(level ->
+                                missing.add(
+                                        "%s never hit a VM at level %s"
+                                                .formatted(kind, label(level)))));
+        return missing;
+    }
+
+    public List<String> formatTable() {
+        var lines = new ArrayList<String>();
+        lines.add(formatRow("faults by level", ALL_LEVELS.stream().map(CoverageMatrix::label).toList()));
+        hitCounts.forEach((kind, row) ->
+                lines.add(
+                        formatRow(
+                                kind,
+                                ALL_LEVELS.stream()
+                                        .map(level -> row.getOrDefault(level, 0).toString())
+                                        .toList())));
+        return lines;
+    }
+
+    private static String formatRow(String heading, List<String> cells) {
+        var line = new StringBuilder("%-18s".formatted(heading));
+        cells.forEach(cell -> line.append("%12s".formatted(cell)));
+        return line.toString();
+    }
+
+    private static String label(String level) {
+        return level.toLowerCase(Locale.ROOT);
+    }
+}

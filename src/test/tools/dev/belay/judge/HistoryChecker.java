@@ -1,0 +1,95 @@
+package dev.belay.judge;
+
+import dev.belay.judge.ChaosHistory.Span;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** Reads a history, and says whether the cluster kept its promises. */
+public final class HistoryChecker {
+    /**
+     * If the machine itself stood still for more than this part of a run, the run proves nothing.
+     */
+    private static final double MAX_STALL_FRACTION = 0.1;
+
+    private static final List<HistoryRule> RULES =
+            List.of(
+                    new SingleBootRule(),
+                    new SingleSenderRule(),
+                    new RepliesMatchRule(),
+                    new NoLostWritesRule(),
+                    new ConnectionsSurviveRule(),
+                    new ProtectionRestoredRule());
+
+    private HistoryChecker() {}
+
+    /**
+     * @param violations in the order of time
+     * @param inconclusiveReasons why a history without violations proves nothing; empty: it does
+     * @param report what happened, in lines for people
+     */
+    public record Verdict(List<Violation> violations, List<String> inconclusiveReasons, List<String> report) {
+        public boolean isPassing() {
+            return violations.isEmpty() && inconclusiveReasons.isEmpty();
+        }
+    }
+
+    public static Verdict check(Path history) throws IOException {
+        return check(ChaosHistory.read(history));
+    }
+
+    public static Verdict check(Stream<HistoryLine> history) {
+        return check(ChaosHistory.of(history));
+    }
+
+    private static Verdict check(ChaosHistory history) {
+        var violations =
+                RULES.stream()
+                        .flatMap(rule -> rule.check(history).stream())
+                        .sorted(Comparator.comparingLong(Violation::at))
+                        .toList();
+        var report = ChaosReport.of(history);
+        return new Verdict(violations, inconclusiveReasons(history, report), report.lines());
+    }
+
+    private static List<String> inconclusiveReasons(ChaosHistory history, ChaosReport report) {
+        var inconclusiveReasons = new ArrayList<String>();
+        var runNanos = (double) (history.end() - history.begin());
+        var stalledNanos = history.stalls().stream().mapToLong(Span::length).sum();
+        if (stalledNanos > MAX_STALL_FRACTION * runNanos) {
+            inconclusiveReasons.add(
+                    "the test host was stalled for %.0f %% of the run"
+                            .formatted(100 * stalledNanos / runNanos));
+        }
+        history.faults().stream()
+                .filter(fault -> fault.to() == RecordedFault.NEVER)
+                .map(fault -> fault.kind() + " on " + fault.nodes() + " was never repaired")
+                .forEach(inconclusiveReasons::add);
+        history.requests().stream()
+                .filter(request -> request.port() == ClientRequest.DISK_PORT)
+                .filter(request -> request.reply().isPresent())
+                .map(ClientRequest::vm)
+                .distinct()
+                .filter(vm ->
+                        history.disks().keySet().stream().noneMatch(copy -> copy.vm().equals(vm)))
+                .map(vm -> "the disk of " + vm + " was not read at the end")
+                .forEach(inconclusiveReasons::add);
+        for (var vm : history.vms()) {
+            if (history.requests().stream()
+                    .noneMatch(request -> request.vm().equals(vm) && request.reply().isPresent())) {
+                inconclusiveReasons.add(vm + " never responded");
+            }
+        }
+        if (history.faults().stream().noneMatch(RecordedFault::countsAsTested)) {
+            inconclusiveReasons.add("no faults were injected");
+        }
+        history.unprobedVms().stream()
+                .map(vm -> "could not send ARP probes for " + vm)
+                .forEach(inconclusiveReasons::add);
+        inconclusiveReasons.addAll(report.missingCoverage());
+        return inconclusiveReasons;
+    }
+}

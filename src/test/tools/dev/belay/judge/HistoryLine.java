@@ -1,0 +1,73 @@
+package dev.belay.judge;
+
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * A line of a history, like {@code 180 c4 got id=9 text=177}.
+ *
+ * @param at in ns, by one monotonic clock for the whole file
+ * @param source noted it
+ * @param fields no value has blanks but that of {@code text}, which comes last and goes on to the
+ *     end of the line
+ */
+public record HistoryLine(long at, String source, String event, Map<String, String> fields) {
+    private static final String TEXT = "text";
+    private static final String TEXT_PREFIX = " " + TEXT + "=";
+
+    /**
+     * @throws IllegalArgumentException if it is no such line
+     */
+    static HistoryLine parse(String line) {
+        int textIndex = line.indexOf(TEXT_PREFIX);
+        var tokens = (textIndex < 0 ? line : line.substring(0, textIndex)).split(" ");
+        if (tokens.length < 3) {
+            throw new IllegalArgumentException(
+                    "A history line must start with a time, a source and an event: '" + line + "'");
+        }
+        var fields = new LinkedHashMap<String, String>();
+        for (int i = 3; i < tokens.length; i++) {
+            var parts = tokens[i].split("=", 2);
+            if (parts.length < 2) {
+                throw new IllegalArgumentException(
+                        "Invalid field '%s' in '%s': must be name=value"
+                                .formatted(tokens[i], line));
+            }
+            fields.put(parts[0], parts[1]);
+        }
+        if (textIndex >= 0) {
+            fields.put(TEXT, line.substring(textIndex + TEXT_PREFIX.length()));
+        }
+        return new HistoryLine(Long.parseLong(tokens[0]), tokens[1], tokens[2], fields);
+    }
+
+    /** The line as it stands in a file. */
+    public String format() {
+        var line = new StringBuilder().append(at).append(' ').append(source).append(' ').append(event);
+        fields.forEach((name, value) -> {
+            if (!name.equals(TEXT)) {
+                line.append(' ').append(name).append('=').append(value.replaceAll("\\s", "_"));
+            }
+        });
+        Optional.ofNullable(fields.get(TEXT))
+                .ifPresent(value ->
+                        line.append(TEXT_PREFIX).append(value.replaceAll("\\p{Cntrl}", "?")));
+        return line.toString();
+    }
+
+    String field(String name) {
+        return optionalField(name)
+                .orElseThrow(() ->
+                        new IllegalArgumentException(
+                                "Missing field '%s' in '%s'".formatted(name, format())));
+    }
+
+    Optional<String> optionalField(String name) {
+        return Optional.ofNullable(fields.get(name));
+    }
+
+    long longField(String name) {
+        return Long.parseLong(field(name));
+    }
+}

@@ -1,0 +1,112 @@
+package dev.belay.judge;
+
+import dev.belay.judge.ChaosHistory.Span;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+
+/** Once all is mended, each VM is protected again soon, and stays so. */
+final class ProtectionRestoredRule implements HistoryRule {
+    private static final String NAME = "protection is restored";
+    static final Duration RECOVERY_TIMEOUT = Duration.ofSeconds(60);
+
+    /** A pair whose wire was cut waits longer before it tries again. */
+    static final Duration RECOVERY_TIMEOUT_AFTER_CUT = Duration.ofSeconds(150);
+
+    /**
+     * For each second that the machine stood still a cluster gets so many more: it may cost a
+     * failover.
+     */
+    private static final long STALL_FACTOR = 10;
+
+    static final Duration MIN_STABLE_TIME = Duration.ofSeconds(5);
+    private static final Duration MAX_SAMPLE_GAP = Duration.ofSeconds(3);
+
+    /**
+     * A span without faults.
+     *
+     * @param precedingFaults the kinds of the faults before it
+     */
+    private record FaultFreePeriod(Span span, List<String> precedingFaults) {
+        long timeoutNanos() {
+            return (precedingFaults.stream().anyMatch(kind -> kind.startsWith("cut")) ? RECOVERY_TIMEOUT_AFTER_CUT : RECOVERY_TIMEOUT)
+                    .toNanos();
+        }
+    }
+
+    @Override
+    public List<Violation> check(ChaosHistory history) {
+        var violations = new ArrayList<Violation>();
+        for (var period : faultFreePeriods(history)) {
+            long begin = period.span().from();
+            long deadline = begin + period.timeoutNanos();
+            deadline += STALL_FACTOR * history.stalledNanos(begin, deadline);
+            if (period.span().to() < deadline + MIN_STABLE_TIME.toNanos()) {
+                continue;
+            }
+            for (var vm : history.vms()) {
+                if (!isRestored(history, vm, period.span(), deadline)) {
+                    violations.add(
+                            new Violation(
+                                    NAME,
+                                    deadline,
+                                    vm,
+                                    "not protected for %d consecutive seconds within %d s after %s"
+                                            .formatted(
+                                                    MIN_STABLE_TIME.toSeconds(),
+                                                    Duration.ofNanos(period.timeoutNanos()).toSeconds(),
+                                                    String.join(", ", period.precedingFaults()))));
+                }
+            }
+        }
+        return violations;
+    }
+
+    /** The spans without faults that follow some. */
+    private static List<FaultFreePeriod> faultFreePeriods(ChaosHistory history) {
+        var faults = history.faults().stream().sorted(Comparator.comparing(RecordedFault::from)).toList();
+        var periods = new ArrayList<FaultFreePeriod>();
+        var faultKinds = new ArrayList<String>();
+        long repairedAt = Long.MIN_VALUE;
+        for (int i = 0; i <= faults.size(); i++) {
+            var fault =
+                    i < faults.size() ? Optional.of(faults.get(i)) : Optional.<RecordedFault>empty();
+            long from = fault.map(RecordedFault::from).orElse(history.end());
+            if (!faultKinds.isEmpty() && from > repairedAt) {
+                periods.add(new FaultFreePeriod(new Span(repairedAt, from), List.copyOf(faultKinds)));
+                faultKinds.clear();
+            }
+            if (fault.isPresent()) {
+                faultKinds.add(fault.get().kind());
+                repairedAt = Math.max(repairedAt, fault.get().to());
+            }
+        }
+        return periods;
+    }
+
+    private static boolean isRestored(ChaosHistory history, String vm, Span period, long deadline) {
+        long protectedSince = Long.MAX_VALUE;
+        long previousAt = Long.MIN_VALUE;
+        for (var sample : history.samplesOf(vm)) {
+            if (sample.at() < period.from() || sample.at() > period.to()) {
+                continue;
+            }
+            boolean isContiguous = sample.at() - previousAt <= MAX_SAMPLE_GAP.toNanos();
+            if (!sample.isProtected()) {
+                protectedSince = Long.MAX_VALUE;
+            } else if (protectedSince == Long.MAX_VALUE || !isContiguous) {
+                protectedSince = sample.at();
+            }
+            previousAt = sample.at();
+            if (protectedSince > deadline && protectedSince != Long.MAX_VALUE) {
+                return false;
+            }
+            if (protectedSince != Long.MAX_VALUE && sample.at() - protectedSince >= MIN_STABLE_TIME.toNanos()) {
+                return true;
+            }
+        }
+        return false;
+    }
+}

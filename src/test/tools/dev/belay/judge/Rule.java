@@ -1,8 +1,0 @@
-package dev.belay.judge;
-
-import java.util.List;
-
-/** A promise, and how a history shows that it was broken. */
-interface Rule {
-    List<Violation> broken(History history);
-}

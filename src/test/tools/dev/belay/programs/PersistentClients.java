@@ -1,0 +1,101 @@
+package dev.belay.programs;
+
+import dev.belay.lab.SteadyClient;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Clients who hold their connections through whatever happens: some read a page by HTTPS, as many
+ * write to the data base.
+ */
+public final class PersistentClients implements AutoCloseable {
+    private static final Duration THINK_TIME = Duration.ofMillis(5);
+
+    private final DebianGuest guest;
+    private final List<SteadyClient> webClients = new ArrayList<>();
+    private final Map<String, SteadyClient> databaseClients = new HashMap<>();
+
+    /**
+     * What one kind of them saw.
+     *
+     * @param longestWait wait for a reply since the last {@link #resetLongestWaits}
+     * @param wrongReplies replies that were not the right ones
+     * @param disconnectReasons why each connection that was lost ended
+     */
+    public record Statistics(long replies, Duration longestWait, long wrongReplies, List<String> disconnectReasons) {
+        private static Statistics of(List<SteadyClient.Stats> perClient) {
+            return new Statistics(
+                    perClient.stream().mapToLong(SteadyClient.Stats::replies).sum(),
+                    perClient.stream()
+                            .map(SteadyClient.Stats::longestWait)
+                            .max(Comparator.naturalOrder())
+                            .orElse(Duration.ZERO),
+                    perClient.stream().mapToLong(SteadyClient.Stats::wrongReplies).sum(),
+                    perClient.stream()
+                            .map(SteadyClient.Stats::failure)
+                            .flatMap(Optional::stream)
+                            .toList());
+        }
+
+        public boolean hasNoErrors() {
+            return wrongReplies == 0 && disconnectReasons.isEmpty();
+        }
+    }
+
+    /**
+     * @param clientsPerService how many of either kind there are
+     */
+    public PersistentClients(DebianGuest guest, int clientsPerService) throws IOException {
+        this.guest = guest;
+        try {
+            for (int number = 1; number <= clientsPerService; number++) {
+                webClients.add(new SteadyClient(WebClient.https(guest, WebPage.SMALL), THINK_TIME));
+                var writer = new DatabaseWriter(guest);
+                databaseClients.put(writer.name(), new SteadyClient(writer, THINK_TIME));
+            }
+        } catch (IOException e) {
+            close();
+            throw e;
+        }
+    }
+
+    public Statistics webStatistics() {
+        return Statistics.of(webClients.stream().map(SteadyClient::stats).toList());
+    }
+
+    public Statistics databaseStatistics() {
+        return Statistics.of(databaseClients.values().stream().map(SteadyClient::stats).toList());
+    }
+
+    /** Waits until all have had some more replies, or lost their connection. */
+    public void awaitReplies() {
+        webClients.forEach(SteadyClient::awaitSettledStats);
+        databaseClients.values().forEach(SteadyClient::awaitSettledStats);
+    }
+
+    /** From now on the longest waits are counted anew. */
+    public void resetLongestWaits() {
+        webClients.forEach(SteadyClient::resetLongestWait);
+        databaseClients.values().forEach(SteadyClient::resetLongestWait);
+    }
+
+    /** Lets them ask no more, and compares what was acknowledged with what is there. */
+    public TransactionAudit stopAndAudit() throws IOException {
+        webClients.forEach(SteadyClient::finish);
+        var acknowledgedByWriter = new HashMap<String, Long>();
+        databaseClients.forEach((name, writer) -> acknowledgedByWriter.put(name, writer.finish().replies()));
+        return TransactionAudit.of(guest, acknowledgedByWriter);
+    }
+
+    @Override
+    public void close() {
+        webClients.forEach(SteadyClient::close);
+        databaseClients.values().forEach(SteadyClient::close);
+    }
+}

@@ -1,0 +1,55 @@
+package dev.belay.programs;
+
+import dev.belay.lab.GuestConnection;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+
+/** Somebody at a terminal over SSH, who types a key and waits until a program shows it. */
+public final class SshTerminalClient implements GuestConnection {
+    private static final String READY_MARKER = "ready";
+
+    private final Process ssh;
+    private final InputStream terminalOutput;
+
+    public SshTerminalClient(DebianGuest guest) throws IOException {
+        ssh =
+                new ProcessBuilder(
+                                CommandClient.sshCommand(
+                                        "ssh",
+                                        guest,
+                                        "-tt",
+                                        "root@" + guest.address(),
+                                        "stty raw -echo; printf " + READY_MARKER + "; exec cat"))
+                        .redirectErrorStream(true)
+                        .start();
+        terminalOutput = ssh.getInputStream();
+        var output = new StringBuilder();
+        while (output.indexOf(READY_MARKER) < 0) {
+            int next = terminalOutput.read();
+            if (next < 0) {
+                close();
+                throw new IOException("cannot open a terminal; ssh output: " + output);
+            }
+            output.append((char) next);
+        }
+    }
+
+    @Override
+    public boolean exchange(long number) throws IOException {
+        var key = "abcdefghijklmnopqrstuvwxyz".charAt((int) (number % 26));
+        var keyboard = ssh.getOutputStream();
+        keyboard.write(String.valueOf(key).getBytes(StandardCharsets.US_ASCII));
+        keyboard.flush();
+        int echo = terminalOutput.read();
+        if (echo < 0) {
+            throw new IOException("the terminal was closed");
+        }
+        return echo == key;
+    }
+
+    @Override
+    public void close() {
+        ssh.destroyForcibly();
+    }
+}
