@@ -42,7 +42,7 @@ class ScaleTest {
             await().atMost(TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(idleAllocation(cluster))
-                                    .as("of 10 VMs: %d", bytesWithTenVms)
+                                    .as("idle allocation with 100 VMs (with 10 VMs: %d bytes)", bytesWithTenVms)
                                     .isLessThan(bytesWithTenVms * 3 / 2));
 
             var runningVms = vms.runningVmNames();

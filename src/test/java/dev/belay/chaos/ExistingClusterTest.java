@@ -61,7 +61,7 @@ class ExistingClusterTest {
                 exchange.getRequestMethod().equals("POST")
                         ? Optional.of("{}")
                         : Optional.ofNullable(RESPONSES.get(path));
-        var bytes = text.orElse("{\"detail\":\"There is none.\"}").getBytes(UTF_8);
+        var bytes = text.orElse("{\"detail\":\"Not found.\"}").getBytes(UTF_8);
         exchange.sendResponseHeaders(text.isPresent() ? 200 : 404, bytes.length);
         try (var out = exchange.getResponseBody()) {
             out.write(bytes);
@@ -71,7 +71,7 @@ class ExistingClusterTest {
     private ExistingCluster cluster(List<String> vms, List<String> servers, Optional<RemoteShell> shell) {
         var api = URI.create("http://localhost:%d".formatted(fakeApi.getAddress().getPort()));
         return ExistingCluster.of(
-                ClusterApi.of(List.of(api), Optional.of("word"), Optional.empty()),
+                ClusterApi.of(List.of(api), Optional.of("token"), Optional.empty()),
                 new Scope(vms, servers, shell));
     }
 

@@ -25,7 +25,7 @@ class RoundRunnerTest {
                 var statusPoller = new VmStatusPoller(recorder, cluster, VMS)) {
             var runner = new RoundRunner(cluster, VMS, statusPoller, recorder, new StoppableWaiter(), _ -> {});
 
-            assertThat(runner.run(new Round(List.of()))).as("all is protected again").isTrue();
+            assertThat(runner.run(new Round(List.of()))).as("all VMs are protected again").isTrue();
         }
     }
 

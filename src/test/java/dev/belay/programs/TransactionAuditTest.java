@@ -35,6 +35,6 @@ class TransactionAuditTest {
     }
 
     private static TransactionAudit audit(List<Long> storedTransactions, List<Long> totals) {
-        return TransactionAudit.of(Map.of("one", 3L), Map.of("one", storedTransactions), totals);
+        return TransactionAudit.of(Map.of("writer", 3L), Map.of("writer", storedTransactions), totals);
     }
 }

@@ -38,13 +38,13 @@ class BackupTest {
                 var result = backUp(directory);
                 assertThat(result.path("done").asBoolean()).as("%s", result).isTrue();
                 assertThat(result.path("server").asText()).isEqualTo(secondaryServer);
-                assertThat(restoreAndCountLines(Path.of(result.path("folder").asText()), "again" + round))
+                assertThat(restoreAndCountLines(Path.of(result.path("folder").asText()), "restored" + round))
                         .isBetween(linesBefore, lockstepVm.append());
             }
             assertThat(backupCount(directory))
-                    .as("a restored VM that has run needs its backup no longer")
+                    .as("backups left (a backup can be pruned once the restored VM has started)")
                     .isEqualTo(1);
-            for (var vm : List.of("again1", "again2")) {
+            for (var vm : List.of("restored1", "restored2")) {
                 RawApi.call(LAB.lab(), "DELETE", "/api/v1/vms/" + vm + "?force=true", "");
                 await().atMost(ClusterDriver.TIMEOUT)
                         .ignoreExceptions()

@@ -37,8 +37,8 @@ class BriefOutageTest {
     @BeforeAll
     static void createVms() {
         cluster = new ClusterDriver(LAB.lab());
-        mirroredGuest = cluster.createVm("copied", TestVm.Disk.MIRRORED);
-        ephemeralGuest = cluster.createVm("alone", TestVm.Disk.EPHEMERAL);
+        mirroredGuest = cluster.createVm("mirrored", TestVm.Disk.MIRRORED);
+        ephemeralGuest = cluster.createVm("ephemeral", TestVm.Disk.EPHEMERAL);
         initialBootIds = bootIds();
     }
 
@@ -52,15 +52,15 @@ class BriefOutageTest {
         cluster.awaitReachable(mirroredGuest);
         cluster.awaitReachable(ephemeralGuest);
         assertThat(bootIds()).isEqualTo(initialBootIds);
-        cluster.awaitSingleQemu("copied");
-        cluster.awaitSingleQemu("alone");
+        cluster.awaitSingleQemu("mirrored");
+        cluster.awaitSingleQemu("ephemeral");
     }
 
     @Test
     void twoSecondLinkOutageCausesNoFailover() {
-        var server = cluster.serverOf("copied");
+        var server = cluster.serverOf("mirrored");
         var incarnation = cluster.node(server).path("incarnation").asLong();
-        var initialPlacement = placement("copied");
+        var initialPlacement = placement("mirrored");
 
         disconnectOnce(server, Duration.ofSeconds(2));
 
@@ -68,7 +68,7 @@ class BriefOutageTest {
                 .ignoreExceptions()
                 .until(() -> cluster.node(server).path("state").asText().equals("up"));
         assertThat(cluster.node(server).path("incarnation").asLong()).isEqualTo(incarnation);
-        assertPlacementUnchanged("copied", initialPlacement);
+        assertPlacementUnchanged("mirrored", initialPlacement);
     }
 
     @Test
@@ -80,7 +80,7 @@ class BriefOutageTest {
     /** The other nodes start anew meanwhile, and may found another cluster than theirs. */
     @Test
     void vmsOnSameServerPauseWhileNetworkSwitchRestarts() {
-        var evacuatedServer = cluster.serverOf("copied");
+        var evacuatedServer = cluster.serverOf("mirrored");
         cluster.postServerAction(evacuatedServer, "/maintenance");
         cluster.awaitEvacuated(evacuatedServer);
         cluster.postServerAction(evacuatedServer, "/activate");
@@ -89,7 +89,7 @@ class BriefOutageTest {
     }
 
     private static void assertVmsSurviveSwitchRestart() {
-        var initialPlacement = List.of(placement("copied"), placement("alone"));
+        var initialPlacement = List.of(placement("mirrored"), placement("ephemeral"));
         var switchOutage =
                 CompletableFuture.allOf(
                         cluster.lab().nodes().stream()
@@ -98,40 +98,40 @@ class BriefOutageTest {
                                                 () -> disconnectOnce(node, Duration.ofSeconds(20)),
                                                 Thread::startVirtualThread))
                                 .toArray(CompletableFuture[]::new));
-        awaitPaused("copied");
-        awaitPaused("alone");
+        awaitPaused("mirrored");
+        awaitPaused("ephemeral");
         switchOutage.join();
 
-        awaitResumed("copied");
-        awaitResumed("alone");
-        assertPlacementUnchanged("copied", initialPlacement.getFirst());
-        assertPlacementUnchanged("alone", initialPlacement.getLast());
+        awaitResumed("mirrored");
+        awaitResumed("ephemeral");
+        assertPlacementUnchanged("mirrored", initialPlacement.getFirst());
+        assertPlacementUnchanged("ephemeral", initialPlacement.getLast());
     }
 
     @Test
     void vmPausesWhileNodeProcessIsDownLongerThanLease() {
-        var server = cluster.serverOf("alone");
-        var initialPlacement = placement("alone");
+        var server = cluster.serverOf("ephemeral");
+        var initialPlacement = placement("ephemeral");
 
         cluster.lab().crashWithoutRestart(server);
-        awaitPaused("alone");
+        awaitPaused("ephemeral");
         cluster.lab().start(server);
 
-        awaitResumed("alone");
-        assertPlacementUnchanged("alone", initialPlacement);
+        awaitResumed("ephemeral");
+        assertPlacementUnchanged("ephemeral", initialPlacement);
     }
 
     @Test
     @Tag("smoke")
     void gracefulRebootEvacuatesVms() {
-        var server = cluster.serverOf("copied");
-        var epoch = cluster.epoch("copied");
+        var server = cluster.serverOf("mirrored");
+        var epoch = cluster.epoch("mirrored");
 
         cluster.lab().shutDown(server);
 
-        assertThat(cluster.epoch("copied")).isGreaterThan(epoch);
-        assertThat(cluster.serverOf("copied")).isEqualTo(cluster.otherServer(server));
-        assertThat(cluster.serverOf("alone")).isEqualTo(cluster.otherServer(server));
+        assertThat(cluster.epoch("mirrored")).isGreaterThan(epoch);
+        assertThat(cluster.serverOf("mirrored")).isEqualTo(cluster.otherServer(server));
+        assertThat(cluster.serverOf("ephemeral")).isEqualTo(cluster.otherServer(server));
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->
@@ -139,7 +139,7 @@ class BriefOutageTest {
                                 .contains("terminated all its VMs")
                                 .doesNotContain("maintenance"));
         cluster.lab().start(server);
-        await("it takes VMs again")
+        await("server accepts VMs again")
                 .atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> cluster.node(server).path("state").asText().equals("up"));
@@ -170,7 +170,7 @@ class BriefOutageTest {
     }
 
     private static void awaitResumed(String vm) {
-        await(vm + " goes on")
+        await(vm + " resumes")
                 .atMost(ClusterDriver.TIMEOUT)
                 .until(() -> !cluster.lab().runningQemus(vm).isEmpty());
     }

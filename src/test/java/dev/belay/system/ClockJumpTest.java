@@ -35,7 +35,7 @@ class ClockJumpTest {
         }
         var duration = Duration.ofSeconds(60);
         var startNanos = new AtomicLong();
-        await("it is confirmed: an answer that is lost says that repeating is safe")
+        await("disarm request succeeds")
                 .atMost(ClusterDriver.TIMEOUT)
                 .until(() -> {
                     startNanos.set(System.nanoTime());
@@ -56,14 +56,14 @@ class ClockJumpTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(lab.get("/api/v1/servers").orElseThrow())
-                                .as("a clock that is far off is told of")
+                                .as("large clock skew is reported")
                                 .anyMatch(node -> node.path("clockAheadSeconds").isNumber()));
         await().atMost(duration.plus(ClusterDriver.TIMEOUT))
                 .ignoreExceptions()
                 .until(() -> !lab.get("/api/v1/disarm").orElseThrow().path("disarmed").asBoolean());
 
         assertThat(Duration.ofNanos(System.nanoTime() - startNanos.get()))
-                .as("the clocks are hours apart")
+                .as("time until failover is enabled again")
                 .isBetween(duration, duration.plusHours(1));
         lab.nodes().forEach(node -> lab.shiftClock(node, Duration.ZERO));
     }
@@ -84,7 +84,7 @@ class ClockJumpTest {
         try (var history = VmHistoryChecker.start(cluster.lab(), "timeless", guest, TestVm.Disk.SHARED)) {
             for (var jump : List.of(Duration.ofHours(1), Duration.ofHours(-1))) {
                 cluster.lab().shiftClock(server, jump);
-                await("its clock to jump by " + jump)
+                await("server clock jumps by " + jump)
                         .atMost(ClusterDriver.TIMEOUT)
                         .untilAsserted(() ->
                                 assertThat(RawApi.nodeTime(cluster.lab().api(server)))
@@ -92,7 +92,7 @@ class ClockJumpTest {
                                                 Instant.now().plus(jump),
                                                 within(1, ChronoUnit.MINUTES)));
                 // Longer than a lease.
-                await("calm after a jump by " + jump)
+                await("VM is stable after a jump by " + jump)
                         .during(Duration.ofSeconds(6))
                         .atMost(ClusterDriver.TIMEOUT)
                         .until(
@@ -125,7 +125,7 @@ class ClockJumpTest {
             lab.shiftClock(primary, Duration.ofHours(-1));
             long checkpointsBefore = checkpointCount(lockstepVm);
 
-            await("checkpoints go on")
+            await("checkpoints continue")
                     .atMost(ClusterDriver.TIMEOUT)
                     .until(() -> checkpointCount(lockstepVm) > checkpointsBefore + 20);
 

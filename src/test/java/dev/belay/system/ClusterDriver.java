@@ -187,7 +187,7 @@ record ClusterDriver(Lab lab) {
      * cut off may have another, which stands until it hears that it was fenced.
      */
     void assertSingleQemu(String name) {
-        assertThat(lab.runningQemus(name)).as("QEMUs of %s that run", name).hasSize(1);
+        assertThat(lab.runningQemus(name)).as("running QEMUs of %s", name).hasSize(1);
     }
 
     /**

@@ -41,7 +41,7 @@ class ComponentFailureTest {
     }
 
     private static void awaitMigratedFrom(String server) {
-        await("it follows its disk")
+        await("VM migrates to the healthy disk")
                 .atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> cluster.serverOf(VM).equals(cluster.otherServer(server)));
@@ -72,7 +72,7 @@ class ComponentFailureTest {
         var server = cluster.serverOf(VM);
         vm.assertUninterrupted(() -> {
             cluster.lab().fail(cluster.otherServer(server), fault);
-            await("the copy is given up")
+            await("mirror is dropped")
                     .atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
                     .until(() -> cluster.vm(VM).path("secondary").isNull());
@@ -105,14 +105,14 @@ class ComponentFailureTest {
             var firstFailedServer = localFailsFirst ? server : cluster.otherServer(server);
             vm.assertKeepsWrites(() -> {
                 cluster.lab().fail(firstFailedServer, ComponentFault.DISK_ERROR);
-                await("it does without that disk")
+                await("VM runs without the failed disk")
                         .atMost(ClusterDriver.TIMEOUT)
                         .ignoreExceptions()
                         .until(() ->
                                 cluster.serverOf(VM).equals(cluster.otherServer(firstFailedServer))
                                         && cluster.vm(VM).path("secondary").isNull());
                 cluster.lab().fail(cluster.otherServer(firstFailedServer), ComponentFault.DISK_ERROR);
-                await("it has ended")
+                await("QEMU has exited")
                         .atMost(ClusterDriver.TIMEOUT)
                         .until(() -> cluster.lab().qemus(VM).isEmpty());
 

@@ -66,7 +66,7 @@ class ConsoleLabTest {
         for (var vm : LAB.lab().get("/api/v1/vms").orElseThrow()) {
             cluster.deleteVm(vm.path("name").asText());
         }
-        assertThat(scriptErrors).as("what the page's scripts threw").isEmpty();
+        assertThat(scriptErrors).as("uncaught script errors").isEmpty();
     }
 
     @Test
@@ -324,6 +324,6 @@ class ConsoleLabTest {
         System.arraycopy(program, 0, image, 0, program.length);
         image[510] = 0x55;
         image[511] = (byte) 0xaa;
-        return Files.write(directory.resolve("shouter.img"), image);
+        return Files.write(directory.resolve("echo.img"), image);
     }
 }

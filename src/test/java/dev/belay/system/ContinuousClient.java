@@ -40,7 +40,7 @@ final class ContinuousClient implements AutoCloseable {
         var result = new CompletableFuture<Void>();
         Thread.ofPlatform()
                 .daemon()
-                .name("chatter " + port)
+                .name("continuous client " + port)
                 .start(() -> {
                     try {
                         exchangeLines();

@@ -30,60 +30,60 @@ class ControlPlaneLossTest {
     /** The witness votes and is the arbiter of every VM. */
     @Test
     void vmKeepsRunningWhenCoordinatingWitnessFails() {
-        var guest = cluster.createVm("calm", TestVm.Disk.EPHEMERAL);
-        var epoch = cluster.epoch("calm");
+        var guest = cluster.createVm("web", TestVm.Disk.EPHEMERAL);
+        var epoch = cluster.epoch("web");
         var bootId = guest.bootId();
 
         cluster.lab().kill("witness");
-        awaitJournalWritable("after the witness died");
+        awaitJournalWritable("journal is writable without the witness");
         assertThat(guest.bootId()).isEqualTo(bootId);
-        assertThat(cluster.epoch("calm")).isEqualTo(epoch);
+        assertThat(cluster.epoch("web")).isEqualTo(epoch);
 
         // The decider has moved: it still answers QEMU's death.
-        ProcessHandle.of(cluster.lab().qemus("calm").getFirst().pid())
+        ProcessHandle.of(cluster.lab().qemus("web").getFirst().pid())
                 .orElseThrow()
                 .destroyForcibly();
-        cluster.awaitNewerEpoch("calm", epoch, guest);
+        cluster.awaitNewerEpoch("web", epoch, guest);
         cluster.lab().start("witness");
         cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
-        cluster.deleteVm("calm");
+        cluster.deleteVm("web");
     }
 
     @Test
     void vmSurvivesLossOfJournalLeader() {
-        var guest = cluster.createVm("led", TestVm.Disk.EPHEMERAL);
-        var epoch = cluster.epoch("led");
+        var guest = cluster.createVm("db", TestVm.Disk.EPHEMERAL);
+        var epoch = cluster.epoch("db");
         var bootId = guest.bootId();
         var leader = cluster.journalLeader();
-        boolean runsOnLeader = leader.equals(cluster.serverOf("led"));
+        boolean runsOnLeader = leader.equals(cluster.serverOf("db"));
 
         cluster.lab().kill(leader);
         if (runsOnLeader) {
-            cluster.awaitNewerEpoch("led", epoch, guest);
+            cluster.awaitNewerEpoch("db", epoch, guest);
         } else {
-            awaitJournalWritable("after the journal's leader died");
+            awaitJournalWritable("journal is writable without its former leader");
             assertThat(guest.bootId())
-                    .as("boot of a VM that did not run on the leader")
+                    .as("boot ID of a VM that did not run on the leader")
                     .isEqualTo(bootId);
         }
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> !cluster.journalLeader().equals(leader));
-        cluster.assertSingleQemu("led");
+        cluster.assertSingleQemu("db");
         cluster.lab().start(leader);
         cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
-        cluster.deleteVm("led");
+        cluster.deleteVm("db");
     }
 
     /** The one that does not lead has its lease renewed by way of the witness. */
     @Test
     void vmsKeepRunningWhenLinkToJournalLeaderIsCut() {
-        var vms = List.of("here", "there");
+        var vms = List.of("vm1", "vm2");
         for (var vm : vms) {
             cluster.lab().createVm(TestVm.of(vm).withoutGuest());
             cluster.awaitRunning(vm);
         }
-        assertThat(cluster.serverOf("here")).isNotEqualTo(cluster.serverOf("there"));
+        assertThat(cluster.serverOf("vm1")).isNotEqualTo(cluster.serverOf("vm2"));
         electServerAsLeader();
         var initialQemus = qemus(vms);
 
@@ -148,7 +148,7 @@ class ControlPlaneLossTest {
                                 .toArray(CompletableFuture[]::new))
                 .join();
 
-        assertThat(gracefulShutdownCount(server)).as("goodbyes in order").isEqualTo(shutdownsBefore + 1);
+        assertThat(gracefulShutdownCount(server)).as("graceful shutdowns").isEqualTo(shutdownsBefore + 1);
         cluster.lab().nodes().forEach(cluster.lab()::start);
         cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
         cluster.awaitReachable(guest);

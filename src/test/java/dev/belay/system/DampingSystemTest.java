@@ -45,7 +45,7 @@ class DampingSystemTest {
 
         assertThat(cluster.serverOf("held")).isEqualTo(cluster.otherServer(originalServer));
         assertThat(fencedAt(cluster.lastFailoverReport("held")))
-                .as("when the move began")
+                .as("start of the failover")
                 .isAfterOrEqualTo(disarmedUntil);
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
@@ -59,7 +59,7 @@ class DampingSystemTest {
         cluster.deleteVm("held");
         cluster.lab().start(originalServer);
         cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
-        assumeThat(killedAt).as("when its server was lost, on a busy machine").isBefore(disarmedUntil);
+        assumeThat(killedAt).as("time of the server failure (may be too late on a busy machine)").isBefore(disarmedUntil);
     }
 
     @Test
@@ -89,13 +89,13 @@ class DampingSystemTest {
         assertThat(cluster.serverOf("any")).isEqualTo(cluster.otherServer(flappingServer));
         cluster.deleteVm("any");
 
-        var spec = ControlPlaneLossTest.spec("picky", flappingServer);
+        var spec = ControlPlaneLossTest.spec("pinned", flappingServer);
         assertThat(RawApi.call(cluster.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
-        cluster.awaitRunning("picky");
-        assertThat(cluster.serverOf("picky")).isEqualTo(flappingServer);
-        awaitExplanation("picky", "server is quarantined");
+        cluster.awaitRunning("pinned");
+        assertThat(cluster.serverOf("pinned")).isEqualTo(flappingServer);
+        awaitExplanation("pinned", "server is quarantined");
         cluster.postServerAction(flappingServer, "/release");
-        cluster.deleteVm("picky");
+        cluster.deleteVm("pinned");
     }
 
     /** Those with mirrored disks: {@link MirrorTest}; on two servers: {@link LockstepTest}. */
@@ -117,7 +117,7 @@ class DampingSystemTest {
             await().atMost(ClusterDriver.TIMEOUT).until(() -> diskWriter.replyCount() > repliesBefore + 50);
             var replies = counterClient.finish();
             assertThat(replies.getLast())
-                    .as("none lost, none twice")
+                    .as("no lost or duplicate replies")
                     .startsWith(replies.size() + " ");
             int acknowledged = diskWriter.finish().size();
             assertThat(guest.lineCount()).isBetween((long) acknowledged, acknowledged + 1L);

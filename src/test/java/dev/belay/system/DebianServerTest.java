@@ -45,7 +45,7 @@ class DebianServerTest {
             long linesBefore = writer.replyCount();
             var backup = Path.of(vm.backUp(directory).path("folder").asText());
             long linesAfter = writer.replyCount();
-            assertThat(linesAfter).as("it wrote meanwhile").isGreaterThan(linesBefore);
+            assertThat(linesAfter).as("guest wrote during the backup").isGreaterThan(linesBefore);
 
             LAB.lab().awaitLockstep(vm.name(), ClusterDriver.TIMEOUT);
             LAB.lab().kill(cluster.serverOf(vm.name()));
@@ -54,7 +54,7 @@ class DebianServerTest {
             assertThat(replies.getLast()).isEqualTo(Integer.toString(replies.size()));
             assertThat(vm.guest().lineCount()).isEqualTo(replies.size());
 
-            var restoredVm = DebianServer.restore(LAB.lab(), "again", backup);
+            var restoredVm = DebianServer.restore(LAB.lab(), "restored", backup);
             long restoredLines = restoredVm.guest().lineCount();
             assertThat(restoredLines).isBetween(linesBefore, linesAfter);
             assertThat(restoredVm.run("md5sum </data/log"))

@@ -39,12 +39,12 @@ class ElectionStallTest {
                     var requiredLease = stall.worst().plus(renewInterval.multipliedBy(2));
                     assertThat(requiredLease)
                             .as(
-                                    "%s and two renewals; the voters said:\n%s",
+                                    "%s and two renewals; voter logs:\n%s",
                                     stall, String.join("\n", report.recentLogLines()))
                             .isLessThan(lease);
                 });
         assumeThat(validStalls)
-                .as("of %s, those on a machine as promised for", report.stalls())
+                .as("stalls on a responsive host, out of %s", report.stalls())
                 .extracting(ElectionStalls.Stall::fault)
                 .contains(ElectionStalls.LeaderFault.values());
     }

@@ -39,13 +39,13 @@ class FrozenBackupTest {
         var result = new ObjectMapper().readTree(responseLines.getLast());
         assertThat(result.path("done").asBoolean()).as("%s", result).isTrue();
         var firstBlock = readFirstBlock(Path.of(result.path("folder").asText(), "root.qcow2"), directory);
-        assertThat(firstBlock[1024 + 56] & 0xff).as("the mark of ext4").isEqualTo(0x53);
+        assertThat(firstBlock[1024 + 56] & 0xff).as("ext4 magic number").isEqualTo(0x53);
         assertThat(firstBlock[INCOMPAT_FEATURES_OFFSET] & NEEDS_RECOVERY_FLAG).isZero();
         guest.awaitServices(System.err::println);
     }
 
     private static byte[] readFirstBlock(Path image, Path directory) throws Exception {
-        var rawFile = directory.resolve("beginning");
+        var rawFile = directory.resolve("first-block");
         var process =
                 new ProcessBuilder(
                                 System.getenv("BELAY_QEMU_IMG"),

@@ -118,7 +118,7 @@ class ImportTest {
                                 Files.isSameFile(
                                         importedDisk,
                                         lab.disksDirectory(originalServer).resolve("legs/" + name + "/disk1.raw")))
-                        .as("the imported file is the disk itself")
+                        .as("the VM uses the imported file without copying it")
                         .isTrue();
             }
             assertThat(vm.postAction("/protect?level=system").status()).isEqualTo(202);

@@ -123,7 +123,7 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
                 System.err.println(RawApi.getText(lab, "/api/v1/vms/" + vmName + "/console"));
             }
         } catch (RuntimeException e) {
-            System.err.println("--- nobody shows the guests' consoles: " + e.getMessage());
+            System.err.println("--- could not fetch the guest consoles: " + e.getMessage());
         }
     }
 

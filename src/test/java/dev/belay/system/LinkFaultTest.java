@@ -95,7 +95,7 @@ class LinkFaultTest {
         cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
         cluster.awaitRunning(VM);
         cluster.awaitReachable(guest);
-        await("no more decisions")
+        await("VM is not restarted again")
                 .during(Duration.ofSeconds(8))
                 .atMost(ClusterDriver.TIMEOUT)
                 .until(() -> List.of(cluster.epoch(VM), guest.bootId()), new Unchanged<>());

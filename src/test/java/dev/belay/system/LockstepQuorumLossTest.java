@@ -134,7 +134,7 @@ class LockstepQuorumLossTest {
         SERVERS.forEach(LAB.lab()::heal);
         awaitNodeRestarts(initialPids);
         awaitRecoveryWithoutReboot();
-        assertThat(incarnations()).as("fenced by nobody").isEqualTo(initialIncarnations);
+        assertThat(incarnations()).as("no server was fenced").isEqualTo(initialIncarnations);
         SERVERS.forEach(server -> cluster.awaitRunning("on-" + server));
         SERVERS.forEach(server -> cluster.deleteVm("on-" + server));
     }

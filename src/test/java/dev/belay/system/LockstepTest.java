@@ -85,7 +85,7 @@ class LockstepTest {
             divergentClient.finish();
             var lineNumbers = writer.finish();
             assertThat(lineNumbers)
-                    .as("numbers of the lines on its disk, each the next")
+                    .as("consecutive line numbers")
                     .isNotEmpty()
                     .isEqualTo(
                             LongStream.rangeClosed(lines + 1, lines + lineNumbers.size())
@@ -290,7 +290,7 @@ class LockstepTest {
                                 secondary,
                                 "add element netdev " + table + " open { " + tap + " timeout 2s }");
                         assertThatThrownBy(filterMonitor::check)
-                                .hasMessageContaining("ran behind open gates");
+                                .hasMessageContaining("servers that forwarded the packets of");
                     });
         }
         await().atMost(ClusterDriver.TIMEOUT).until(() -> LAB.lab().openTaps(secondary).isEmpty());

@@ -100,7 +100,7 @@ final class LockstepVmDriver implements AutoCloseable {
             reconnect();
         }
         assertNoClientErrors(stats);
-        assertThat(level).as("level at which %s was left", VM).isEqualTo("SYSTEM");
+        assertThat(level).as("protection level of %s after the test", VM).isEqualTo("SYSTEM");
     }
 
     /**
@@ -147,7 +147,7 @@ final class LockstepVmDriver implements AutoCloseable {
     }
 
     private static void assertNoClientErrors(SteadyClient.Stats stats) {
-        assertThat(stats).as("what the client of %s saw", VM).matches(SteadyClient.Stats::isErrorFree);
+        assertThat(stats).as("client statistics of %s", VM).matches(SteadyClient.Stats::isErrorFree);
     }
 
     /** After what ends every connection. */
@@ -197,7 +197,7 @@ final class LockstepVmDriver implements AutoCloseable {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(ProcessHandle.of(qemu.pid()).filter(ProcessHandle::isAlive))
-                                .as("process of the QEMU that lost, on %s", qemu.node())
+                                .as("obsolete QEMU process on %s", qemu.node())
                                 .isEmpty());
     }
 

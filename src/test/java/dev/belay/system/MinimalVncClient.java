@@ -35,7 +35,7 @@ final class MinimalVncClient implements AutoCloseable {
         screenWidth = serverInit.getShort(0);
         in.readNBytes(serverInit.getInt(20));
         if (!new String(version, StandardCharsets.US_ASCII).startsWith("RFB 003.")) {
-            throw new IOException("This is no VNC");
+            throw new IOException("Not a VNC server");
         }
     }
 

@@ -20,7 +20,7 @@ record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
                     var vm = cluster.vm(name);
                     assertThat(vm.path("state").asText()).isEqualTo("Running");
                     assertThat(vm.path("secondary").asText())
-                            .as("server with the copy: %s", vm.path("explanation"))
+                            .as("mirror server: %s", vm.path("explanation"))
                             .isEqualTo(cluster.otherServer(vm.path("primary").asText()));
                     assertThat(vm.path("protection").asText()).isEqualTo("PROTECTED");
                 });

@@ -31,37 +31,37 @@ class MissingQemuTest {
                                                 && line.contains("/no/such/qemu-system")));
 
         awaitRejected(
-                ControlPlaneLossTest.spec("hopeless"),
+                ControlPlaneLossTest.spec("rejected"),
                 "alpha",
                 "bravo",
                 "QEMU is missing",
                 "/no/such/qemu-system",
                 "Install");
-        assertThat(cluster.lab().get("/api/v1/vms/hopeless")).as("nothing changed").isEmpty();
+        assertThat(cluster.lab().get("/api/v1/vms/rejected")).as("rejected VM").isEmpty();
         cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
     }
 
     @Test
     void usesServerWithQemuAndRejectsVmPinnedToOtherServer() throws IOException {
         try (var _ = overrideQemu("alpha", System.getenv("BELAY_QEMU"))) {
-            cluster.createVm("modest", TestVm.Disk.NONE);
-            assertThat(cluster.lab().serversRunning("modest")).containsExactly("alpha");
+            cluster.createVm("web", TestVm.Disk.NONE);
+            assertThat(cluster.lab().serversRunning("web")).containsExactly("alpha");
             var response =
                     awaitRejected(
-                            ControlPlaneLossTest.spec("hopeless", "bravo"),
+                            ControlPlaneLossTest.spec("rejected", "bravo"),
                             "bravo",
                             "QEMU is missing");
             assertThat(response.errorText()).doesNotContain("alpha");
-            cluster.deleteVm("modest");
+            cluster.deleteVm("web");
         }
     }
 
     /** The other server has at least a copy of its disks: for that any QEMU will do. */
     @Test
     void skipsLockstepWithExplanationWhenQemuSelfTestFails() throws IOException {
-        var rejectIncoming = "case \" $* \" in *' -incoming '*) echo it hears nothing >&2; exit 1 ;; esac";
+        var rejectIncoming = "case \" $* \" in *' -incoming '*) echo incoming migration failed >&2; exit 1 ;; esac";
         try (var _ = overrideQemu("alpha", System.getenv("BELAY_QEMU"))) {
-            try (var _ = overrideQemu("bravo", writeQemuWrapper("deaf", rejectIncoming))) {
+            try (var _ = overrideQemu("bravo", writeQemuWrapper("no-incoming", rejectIncoming))) {
                 var vm =
                         TestVm.of("single")
                                 .withLevel("SYSTEM")

@@ -48,7 +48,7 @@ class NodeIdentityTest {
                                                             "")
                                                     .body()
                                                     .findValuesAsText("state"))
-                                    .as("how %s sees the nodes", node)
+                                    .as("node states reported by %s", node)
                                     .containsOnly("up"));
         }
     }
@@ -74,24 +74,24 @@ class NodeIdentityTest {
 
     @Test
     void duplicateNodeFailsToStartWithoutDisturbingOriginal() throws Exception {
-        cluster.createVm("calm", TestVm.Disk.NONE);
-        var server = cluster.serverOf("calm");
-        var epoch = cluster.epoch("calm");
+        cluster.createVm("web", TestVm.Disk.NONE);
+        var server = cluster.serverOf("web");
+        var epoch = cluster.epoch("web");
 
         assertThat(startDuplicateExpectingFailure(server, server, Files.readString(cluster.lab().config(server))))
-                .as("with the same folder")
+                .as("with the same directory")
                 .contains("Data directory", "in use by another process");
         assertThat(startDuplicateExpectingFailure(server, server, configWithSeparateDirectories(server)))
-                .as("on the same machine, with a folder of its own")
+                .as("on the same machine, with a separate directory")
                 .contains("Address already in use");
         assertThat(startDuplicateExpectingFailure(server, cluster.otherServer(server), configWithSeparateDirectories(server)))
                 .as("on another machine")
                 .contains("Cannot assign requested address");
 
-        assertThat(cluster.serverOf("calm")).isEqualTo(server);
-        assertThat(cluster.epoch("calm")).as("undisturbed").isEqualTo(epoch);
-        cluster.assertSingleQemu("calm");
-        cluster.deleteVm("calm");
+        assertThat(cluster.serverOf("web")).isEqualTo(server);
+        assertThat(cluster.epoch("web")).as("epoch of the VM, which must not restart").isEqualTo(epoch);
+        cluster.assertSingleQemu("web");
+        cluster.deleteVm("web");
     }
 
     @Test
@@ -100,11 +100,11 @@ class NodeIdentityTest {
         var server = cluster.otherServer(cluster.serverOf("alone"));
         try (var alternateAddress = new AlternateAddress(cluster.lab(), server, "witness")) {
             assertThat(startDuplicateExpectingFailure(server, "witness", alternateAddress.applyTo(configWithSeparateDirectories(server))))
-                    .as("with a vote")
+                    .as("as a voter")
                     .contains("voter " + server + " is missing", "unique name");
             var readmitPath = "/api/v1/servers/" + server + "/readmit";
             assertThat(RawApi.call(cluster.lab(), "POST", readmitPath, "").status())
-                    .as("the server itself lost nothing")
+                    .as("readmitting a server that still has its data")
                     .isEqualTo(409);
 
             var duplicateNode = startNode("witness", nonVoterConfig(alternateAddress, server));
@@ -141,7 +141,7 @@ class NodeIdentityTest {
         // Who said that it does not start again may not have ended yet.
         await().atMost(ClusterDriver.TIMEOUT).until(() -> lab.start(server));
         lab.awaitReady(server, ClusterDriver.TIMEOUT);
-        await("its vote counts again")
+        await("server votes again")
                 .atMost(ClusterDriver.TIMEOUT)
                 .until(() -> Files.notExists(lab.dataDirectory(server).resolve("journal/begins-anew")));
         awaitVmsVisible(server, "kept", "meanwhile");
@@ -151,8 +151,8 @@ class NodeIdentityTest {
 
     @Test
     void serverReportsFullJournalDiskAndRecoversWhenSpaceIsFreed() throws Exception {
-        var initialQemus = startVm("wet");
-        var server = cluster.otherServer(cluster.serverOf("wet"));
+        var initialQemus = startVm("db");
+        var server = cluster.otherServer(cluster.serverOf("db"));
         try (var disk = SmallJournalDisk.mount(cluster.lab(), server)) {
             cluster.lab().awaitReady(server, ClusterDriver.TIMEOUT);
 
@@ -174,20 +174,20 @@ class NodeIdentityTest {
                                                     .asText())
                                     .contains("is full"));
             createStoppedVm("meanwhile", server);
-            assertUndisturbed("wet", initialQemus);
+            assertUndisturbed("db", initialQemus);
 
             disk.freeUpSpace();
             cluster.lab().awaitReady(server, ClusterDriver.TIMEOUT);
-            awaitVmsVisible(server, "wet", "meanwhile", largeVms.getFirst(), largeVms.getLast());
-            assertUndisturbed("wet", initialQemus);
+            awaitVmsVisible(server, "db", "meanwhile", largeVms.getFirst(), largeVms.getLast());
+            assertUndisturbed("db", initialQemus);
             assertThat(cluster.lab().lastLogLines(server, 10_000))
-                    .as("it goes on where it is")
+                    .as("node stays in the same cluster generation")
                     .noneMatch(line -> line.contains("superseded this node's generation"));
             for (var vm : largeVms) {
                 RawApi.call(cluster.lab(), "DELETE", "/api/v1/vms/" + vm + "?force=true", "");
             }
         }
-        List.of("wet", "meanwhile").forEach(cluster::deleteVm);
+        List.of("db", "meanwhile").forEach(cluster::deleteVm);
     }
 
     /** It would renew, before it can tell the journal, what others wait too shortly for. */
@@ -279,7 +279,7 @@ class NodeIdentityTest {
                                                             "/api/v1/vms/" + vm,
                                                             "")
                                                     .status())
-                                    .as("%s, asked for %s", node, vm)
+                                    .as("response of %s for VM %s", node, vm)
                                     .isEqualTo(200));
         }
     }
@@ -290,7 +290,7 @@ class NodeIdentityTest {
 
     private void assertLogged(String node, String message) {
         assertThat(cluster.lab().lastLogLines(node, 10_000))
-                .as("what %s said", node)
+                .as("log of %s", node)
                 .anyMatch(line -> line.contains(message));
     }
 
@@ -300,7 +300,7 @@ class NodeIdentityTest {
         var process = startNode(machine, config);
         try {
             assertThat(process.waitFor(ClusterDriver.TIMEOUT.toSeconds(), TimeUnit.SECONDS))
-                    .as("a second node named %s has ended by itself: %s", name, logFile())
+                    .as("a second node named %s has exited: %s", name, logFile())
                     .isTrue();
             assertThat(process.exitValue()).isNotZero();
             return Files.readString(logFile());

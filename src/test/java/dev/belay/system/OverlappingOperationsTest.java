@@ -20,7 +20,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** Long operations that meet, with a real guest. A gate in front of qemu-img makes copies long. */
 @Tag("backup")
 class OverlappingOperationsTest {
-    private static final Path BLOCK_MARKER = Path.of("target/overlap/closed").toAbsolutePath();
+    private static final Path BLOCK_MARKER = Path.of("target/overlap/blocked").toAbsolutePath();
 
     @RegisterExtension
     static final LabExtension LAB =

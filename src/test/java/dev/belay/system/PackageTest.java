@@ -76,7 +76,7 @@ class PackageTest {
                         """);
 
         assertThat(output.lines().filter(line -> line.contains("Using AOT-linked classes: true")))
-                .as("starts with a cache that fits: a command's and a node's")
+                .as("both the CLI and the node start with a valid AOT cache")
                 .hasSize(2);
     }
 

@@ -24,7 +24,7 @@ final class PacketFilterMonitor implements AutoCloseable {
     PacketFilterMonitor(Lab lab, String vm) {
         this.lab = lab;
         this.vm = vm;
-        this.thread = Thread.ofPlatform().daemon().name("looks at gates").start(this::run);
+        this.thread = Thread.ofPlatform().daemon().name("packet filter monitor").start(this::run);
     }
 
     private void run() {
@@ -64,8 +64,8 @@ final class PacketFilterMonitor implements AutoCloseable {
     }
 
     synchronized void check() {
-        assertThat(thread.isAlive()).as("whether somebody looked until now").isTrue();
-        assertThat(violations).as("times that two QEMUs of %s ran behind open gates", vm).isEmpty();
+        assertThat(thread.isAlive()).as("monitor thread is alive").isTrue();
+        assertThat(violations).as("servers that forwarded the packets of %s at the same time", vm).isEmpty();
     }
 
     @Override

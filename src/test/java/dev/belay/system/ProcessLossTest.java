@@ -32,11 +32,11 @@ class ProcessLossTest {
 
     @Test
     void restartedNodeReattachesToRunningVm() throws IOException {
-        var guest = cluster.createVm("adopted", TestVm.Disk.EPHEMERAL);
-        var server = cluster.serverOf("adopted");
-        var epoch = cluster.epoch("adopted");
+        var guest = cluster.createVm("web", TestVm.Disk.EPHEMERAL);
+        var server = cluster.serverOf("web");
+        var epoch = cluster.epoch("web");
         var bootId = guest.bootId();
-        var initialQemus = cluster.lab().qemus("adopted");
+        var initialQemus = cluster.lab().qemus("web");
 
         cluster.lab().crash(server);
         await().atMost(ClusterDriver.TIMEOUT)
@@ -44,20 +44,20 @@ class ProcessLossTest {
                 .until(() ->
                         cluster.lab().lastLogLines(server, 400).stream()
                                 .anyMatch(line ->
-                                        line.contains("found adopted e" + epoch)
+                                        line.contains("found web e" + epoch)
                                                 && line.contains("running")));
         cluster.lab().awaitReady(server, ClusterDriver.TIMEOUT);
 
         // Load on a server must not look like its death.
         assertThat(autogroupNice(cluster.nodePid(server))).isEqualTo(-15);
         assertThat(autogroupNice(initialQemus.getFirst().pid())).isZero();
-        assertThat(guest.bootId()).as("boot of the guest").isEqualTo(bootId);
-        assertThat(cluster.lab().qemus("adopted")).isEqualTo(initialQemus);
-        assertThat(cluster.epoch("adopted")).isEqualTo(epoch);
+        assertThat(guest.bootId()).as("boot ID of the guest").isEqualTo(bootId);
+        assertThat(cluster.lab().qemus("web")).isEqualTo(initialQemus);
+        assertThat(cluster.epoch("web")).isEqualTo(epoch);
         // Adopted means watched: its death is noticed again.
         ProcessHandle.of(initialQemus.getFirst().pid()).orElseThrow().destroyForcibly();
-        cluster.awaitNewerEpoch("adopted", epoch, guest);
-        cluster.deleteVm("adopted");
+        cluster.awaitNewerEpoch("web", epoch, guest);
+        cluster.deleteVm("web");
     }
 
     /** Writing to such memory waits for the file's disk, and may stop a whole JVM for as long. */

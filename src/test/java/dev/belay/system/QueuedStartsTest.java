@@ -71,7 +71,7 @@ class QueuedStartsTest {
                                             && vm.path("state").asText().equals("Running"));
                 });
 
-        assertThat(queuePositions).as("places in the queue that were told").contains(1, 2);
+        assertThat(queuePositions).as("reported queue positions").contains(1, 2);
         var startOrder =
                 priorities.stream()
                         .sorted(Comparator.comparing(priority -> qemuStartTicks(vmName(priority), survivor)))

@@ -37,7 +37,7 @@ final class RawApi {
                     response.statusCode(),
                     response.body().isEmpty() ? JSON.nullNode() : JSON.readTree(response.body()));
         } catch (IOException e) {
-            throw new IllegalStateException(method + " " + path + " was answered otherwise", e);
+            throw new IllegalStateException(method + " " + path + " did not return JSON", e);
         }
     }
 

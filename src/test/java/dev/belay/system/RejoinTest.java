@@ -69,7 +69,7 @@ class RejoinTest {
         lab.heal("alpha");
 
         awaitLogged("witness", "a cluster without this node", "rejoin");
-        await("the witness starts anew")
+        await("the witness restarts")
                 .atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> cluster.nodePid("witness") != oldPid);
@@ -77,7 +77,7 @@ class RejoinTest {
         var server = cluster.serverOf("web");
         cluster.awaitForecast(server, "web", "BOOTS");
         lab.kill(server);
-        await("the next failure is covered")
+        await("the VM fails over")
                 .atMost(ClusterDriver.TIMEOUT)
                 .until(() -> lab.serversRunning("web").contains(cluster.otherServer(server)));
     }

@@ -61,7 +61,7 @@ class RollingUpdateTest {
 
         updateNode(WITNESS);
         updateNode(firstServer);
-        assertThat(guest.lineCount()).as("the VM has run on").isEqualTo(1);
+        assertThat(guest.lineCount()).as("the VM kept running").isEqualTo(1);
         assertThat(releases())
                 .containsEntry(secondServer, "0.3.0-SNAPSHOT [2,3]")
                 .containsEntry(WITNESS, currentRelease());

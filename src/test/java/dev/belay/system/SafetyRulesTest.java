@@ -77,7 +77,7 @@ class SafetyRulesTest {
         for (var source : sources()) {
             var citedRules = citedRules(Files.readString(source));
             citations += citedRules.size();
-            assertThat(rules).as("rules, cited by %s", source).containsAll(citedRules);
+            assertThat(rules).as("existing rules, which must include those cited by %s", source).containsAll(citedRules);
         }
         assertThat(citations).isPositive();
     }
@@ -94,7 +94,7 @@ class SafetyRulesTest {
     @Test
     void detectsCitationOfUnknownRule() throws IOException {
         var comment =
-                " * Nobody may (safety.md %d, %d\n     * and\n * %d), see safety %d."
+                " * Example (safety.md %d, %d\n     * and\n * %d), see safety %d."
                         .formatted(1, 14, 99, 2);
 
         assertThat(citedRules(comment)).containsExactly(1, 14, 99, 2);

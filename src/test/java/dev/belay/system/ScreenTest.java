@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("guests")
 class ScreenTest {
-    private static final String VM = "seen";
+    private static final String VM = "echo";
 
     @RegisterExtension static final LabExtension LAB = new LabExtension("screen");
 
@@ -90,7 +90,7 @@ class ScreenTest {
         System.arraycopy(program, 0, image, 0, program.length);
         image[510] = 0x55;
         image[511] = (byte) 0xaa;
-        return Files.write(directory.resolve("typewriter.img"), image);
+        return Files.write(directory.resolve("echo.img"), image);
     }
 
     private static void assertTypingChangesScreen(URI api) throws Exception {
@@ -116,7 +116,7 @@ class ScreenTest {
                             .build();
             var response = client.send(request, BodyHandlers.ofByteArray());
             if (response.statusCode() != 200) {
-                throw new IOException("The answer has status " + response.statusCode());
+                throw new IOException("The response has status " + response.statusCode());
             }
             return Screenshot.of(response.body());
         }

@@ -15,7 +15,7 @@ final class Script {
     /** The JDK that Belay fetches for a system with an old libc runs only where it lies. */
     static void assumeRelocatableJdk() {
         assumeThat(Path.of(System.getProperty("java.home"), "libc"))
-                .as("a JDK 25 of this system's own, to make packages with")
+                .as("packaging requires a system JDK 25")
                 .doesNotExist();
     }
 

@@ -74,7 +74,7 @@ class SecureBootTest {
         LAB.lab().kill(target);
 
         var restoredVm =
-                DebianServer.restore(LAB.lab(), "again", Path.of(backup.path("folder").asText()));
+                DebianServer.restore(LAB.lab(), "restored", Path.of(backup.path("folder").asText()));
         assertThat(readVariable(restoredVm)).isEqualTo("before-the-backup");
         assertSecureBootEnabled(restoredVm);
         vm.awaitBoot();

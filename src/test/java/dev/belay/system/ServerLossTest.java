@@ -31,10 +31,10 @@ class ServerLossTest {
 
         assertThat(cluster.serverOf("web"))
                 .isEqualTo(cluster.otherServer(originalServer))
-                .as("as was forecast")
+                .as("matches the forecast")
                 .isEqualTo(forecast.path("server").asText());
         cluster.assertSingleQemu("web");
-        assertThat(guest.lineCount()).as("lines on its disk").isEqualTo(20);
+        assertThat(guest.lineCount()).as("lines on the guest's disk").isEqualTo(20);
         var report = cluster.lastFailoverReport("web");
         assertThat(report.path("from").asText()).isEqualTo(originalServer);
         assertThat(report.path("to").asText()).isEqualTo(cluster.otherServer(originalServer));
@@ -50,13 +50,13 @@ class ServerLossTest {
                                 .mapToLong(step -> step.path("tookMs").asLong(-1))
                                 .max()
                                 .orElse(-1))
-                .as("an effect with its duration")
+                .as("duration of the longest step")
                 .isPositive();
 
         cluster.lab().start(originalServer);
         cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
         assertThat(cluster.serverOf("web"))
-                .as("where it runs when the lost server is back")
+                .as("server of the VM after the failed server rejoins")
                 .isEqualTo(cluster.otherServer(originalServer));
         cluster.assertSingleQemu("web");
         // Ready by its own account, it counts as a refuge once the others hear it, too.
@@ -70,22 +70,22 @@ class ServerLossTest {
 
     @Test
     void fencesServerThatRefusesConnectionsAfterAllProcessesExit() {
-        var guest = cluster.createVmWithOneLine("emptied");
-        var originalServer = cluster.serverOf("emptied");
-        var epoch = cluster.epoch("emptied");
+        var guest = cluster.createVmWithOneLine("db");
+        var originalServer = cluster.serverOf("db");
+        var epoch = cluster.epoch("db");
 
         cluster.lab().killProcesses(originalServer);
-        cluster.awaitNewerEpoch("emptied", epoch, guest);
+        cluster.awaitNewerEpoch("db", epoch, guest);
 
-        cluster.assertFailedOverAfterRefusedConnections("emptied", guest, originalServer);
-        assertThat(cluster.stepDescriptions(cluster.lastFailoverReport("emptied")))
+        cluster.assertFailedOverAfterRefusedConnections("db", guest, originalServer);
+        assertThat(cluster.stepDescriptions(cluster.lastFailoverReport("db")))
                 .anyMatch(step -> step.contains("no Belay processes"))
                 .anyMatch(step -> step.startsWith("fencing " + originalServer))
                 // Refusals are evidence and no proof.
                 .anyMatch(step -> step.contains("lease expired during"));
         cluster.lab().start(originalServer);
         cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
-        cluster.deleteVm("emptied");
+        cluster.deleteVm("db");
     }
 
     /**

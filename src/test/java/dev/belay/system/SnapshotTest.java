@@ -58,7 +58,7 @@ class SnapshotTest {
 
         var bootId = guest.bootId();
         runBelay("vm change %s --disk data=200M", level);
-        assertThat(guest.append("while it grows")).contains(3L);
+        assertThat(guest.append("during resize")).contains(3L);
         awaitProtected(level);
         assertThat(guest.bootId()).isEqualTo(bootId);
         assertThat(guest.append("grown")).contains(4L);
@@ -167,16 +167,16 @@ class SnapshotTest {
                 .contains("depends on the backup " + fullBackup.getFileName(), "Nothing was changed");
         Files.move(movedBackup, fullBackup);
         var thirdBackup = backUp(target);
-        assertThat(fullBackup).as("the increment, which is kept, needs it").exists();
+        assertThat(fullBackup).as("parent of the retained incremental backup").exists();
         assertThat(Files.size(thirdBackup.resolve("root.qcow2")))
-                .as("a new chain")
+                .as("size of the full backup that starts a new chain")
                 .isGreaterThan(60 * MIB);
 
         callApi("PUT", "/backup-pins/test?folder=" + incrementalBackup);
         backUp(target);
         assertThat(callApi("DELETE", "/vms/data/backups/" + incrementalBackup.getFileName()).toString())
                 .contains("still needs");
-        assertThat(fullBackup).as("the pinned increment needs it").exists();
+        assertThat(fullBackup).as("parent of the pinned incremental backup").exists();
         callApi("DELETE", "/backup-pins/test");
         backUp(target);
         assertThat(fullBackup).doesNotExist();

@@ -46,7 +46,7 @@ record StaleQemu(Lab lab, String vm, String server) {
                     .mapToLong(stats -> Math.min(packets(stats, "rx"), packets(stats, "tx")))
                     .sum();
         } catch (IOException e) {
-            throw new AssertionError("ip says " + links, e);
+            throw new AssertionError("unexpected output of ip: " + links, e);
         }
     }
 

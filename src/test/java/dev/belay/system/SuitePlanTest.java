@@ -37,7 +37,7 @@ class SuitePlanTest {
     /** What gives a test a lab, a QEMU or a browser. */
     private static final Pattern HEAVY_FIXTURE =
             Pattern.compile(
-                    "\\b(LabExtension|Lab\\.up|LabCluster\\.start|FakeNodeLabFixture|new (QemuLab|BareMachines|Browser))\\b");
+                    "\\b(LabExtension|Lab\\.up|LabCluster\\.up|FakeNodeLabFixture|new (QemuLab|BareMachines|Browser))\\b");
 
     private static final Map<Path, String> SOURCES = new TreeMap<>();
     private static final List<TaggedElement> TAGGED_TESTS = new ArrayList<>();
@@ -94,7 +94,7 @@ class SuitePlanTest {
     @Test
     void everySmokeTestIsListed() throws IOException {
         assertThat(TAGGED_TESTS.stream().filter(test -> test.ownTags().contains(SMOKE)).map(TaggedElement::name))
-                .as("what is tagged smoke has a line in src/test/smoke.txt")
+                .as("every smoke test has a line in src/test/smoke.txt")
                 .containsExactlyInAnyOrderElementsOf(
                         rows("smoke.txt").stream().map(row -> row[1]).toList());
     }

@@ -82,7 +82,7 @@ class SystemdUnitsTest {
     /** What the unit for Docker's firewall has a shell do, after systemd has read it. */
     static String firewallCommand() throws IOException {
         var matcher = SHELL_COMMAND.matcher(Files.readString(FIREWALL_UNIT).replace("\\\n", " "));
-        assertThat(matcher.find()).as("a command for a shell in %s", FIREWALL_UNIT).isTrue();
+        assertThat(matcher.find()).as("shell command in %s", FIREWALL_UNIT).isTrue();
         return matcher.group(1).replace("$$", "$");
     }
 }

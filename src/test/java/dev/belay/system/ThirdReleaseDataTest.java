@@ -68,11 +68,11 @@ class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
                 "restore",
                 backups.resolve("web-20261226-162921").toString(),
                 "--as",
-                "again",
+                "restored",
                 "--lab",
                 lab.name());
 
-        new ClusterDriver(lab).awaitRunning("again");
-        awaitChecksum("again", Objects.requireNonNull(RECORDING.diskChecksums().get("web")));
+        new ClusterDriver(lab).awaitRunning("restored");
+        awaitChecksum("restored", Objects.requireNonNull(RECORDING.diskChecksums().get("web")));
     }
 }

@@ -46,7 +46,7 @@ class TunnelTest {
 
         assertThat(cluster.serverOf("web")).isEqualTo(cluster.otherServer(originalServer));
         assertThat(eavesdropper.encryptedPackets()).as("packets that WireGuard encrypted").isPositive();
-        assertThat(eavesdropper.plaintextPackets()).as("packets that a stranger could read").isZero();
+        assertThat(eavesdropper.plaintextPackets()).as("plaintext packets").isZero();
 
         cluster.lab().start(originalServer);
         cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
@@ -54,7 +54,7 @@ class TunnelTest {
                 .untilAsserted(() ->
                         assertThat(cluster.vm("web").path("protection").asText())
                                 .isEqualTo("PROTECTED"));
-        assertThat(eavesdropper.plaintextPackets()).as("packets of a node that boots").isZero();
+        assertThat(eavesdropper.plaintextPackets()).as("plaintext packets after a node has rebooted").isZero();
         cluster.deleteVm("web");
     }
 
@@ -78,9 +78,9 @@ class TunnelTest {
                 .ignoreExceptions()
                 .untilAsserted(() -> assertThat(publicKey(server)).hasSameSizeAs(oldKey).isNotEqualTo(oldKey));
 
-        assertThat(cluster.epoch("mail")).as("its right to run").isEqualTo(epoch);
+        assertThat(cluster.epoch("mail")).as("epoch of the VM").isEqualTo(epoch);
         assertThat(guest.append("line")).isPresent();
-        assertThat(eavesdropper.plaintextPackets()).as("packets that a stranger could read").isZero();
+        assertThat(eavesdropper.plaintextPackets()).as("plaintext packets").isZero();
         cluster.deleteVm("mail");
     }
 
@@ -93,7 +93,7 @@ class TunnelTest {
             lockstepVm.assertUninterruptedWithWrites(() -> setEncryption("DELETE", false), "");
             lockstepVm.assertUninterruptedWithWrites(() -> setEncryption("POST", true), "");
 
-            assertThat(lockstepVm.vmJson().path("epoch").asLong()).as("its right to run").isEqualTo(epoch);
+            assertThat(lockstepVm.vmJson().path("epoch").asLong()).as("epoch of the VM").isEqualTo(epoch);
             lockstepVm.assertNoClientErrors();
         }
         cluster.deleteVm(LockstepVmDriver.VM);

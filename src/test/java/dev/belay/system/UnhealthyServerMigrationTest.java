@@ -48,7 +48,7 @@ class UnhealthyServerMigrationTest {
             await().atMost(ClusterDriver.TIMEOUT).until(() -> client.replyCount() > repliesBefore + 50);
             var replies = client.finish();
             assertThat(replies.getLast())
-                    .as("none lost, none twice")
+                    .as("no lost or duplicate replies")
                     .startsWith(replies.size() + " ");
         }
         assertThat(guest.bootId()).as("never rebooted").isEqualTo(bootId);
@@ -59,7 +59,7 @@ class UnhealthyServerMigrationTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> uplinkHealth(unhealthyServer).equals("HEALTHY"));
-        assertThat(cluster.serverOf(VM)).as("nothing moves back").isEqualTo(cluster.otherServer(unhealthyServer));
+        assertThat(cluster.serverOf(VM)).as("VM does not migrate back").isEqualTo(cluster.otherServer(unhealthyServer));
         cluster.awaitSingleQemu(VM);
         cluster.deleteVm(VM);
     }

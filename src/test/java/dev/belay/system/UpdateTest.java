@@ -81,10 +81,10 @@ class UpdateTest {
         assertThat(outputs.get(5)).contains("witness restarted with 0.3.0");
         assertThat(String.join("", outputs)).contains("system is back in sync");
         guests.forEach((level, guest) ->
-                assertThat(guest.bootId()).as("boot of %s", level).isEqualTo(bootIds.get(level)));
+                assertThat(guest.bootId()).as("boot ID of %s", level).isEqualTo(bootIds.get(level)));
         clients.forEach((level, client) ->
                 assertThat(client.stats())
-                        .as("what the client of %s saw", level)
+                        .as("client statistics of %s", level)
                         .matches(SteadyClient.Stats::isErrorFree));
         clients.values().forEach(SteadyClient::close);
     }

@@ -49,7 +49,7 @@ class UplinkLossTest {
             awaitMoreReplies(client);
             client.resetLongestWait();
             setCarrier(server, false);
-            await("a detour")
+            await("uplink failover")
                     .atMost(ClusterDriver.TIMEOUT)
                     .until(() -> !links(server, "type", "vxlan").isEmpty());
             awaitMoreReplies(client);

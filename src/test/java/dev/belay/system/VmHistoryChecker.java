@@ -61,14 +61,14 @@ final class VmHistoryChecker implements AutoCloseable {
         }
         checker.startProbing(OUTSIDE, () -> checker.probe(OUTSIDE));
         if (disk == TestVm.Disk.SHARED) {
-            checker.startObserver("appends", checker::append);
+            checker.startObserver("writer", checker::append);
         }
         return checker;
     }
 
     private void startProbing(String location, Runnable task) {
         locations.add(location);
-        startObserver("asks " + location, task);
+        startObserver("probe " + location, task);
     }
 
     private void startObserver(String threadName, Runnable task) {
@@ -125,7 +125,7 @@ final class VmHistoryChecker implements AutoCloseable {
      */
     void check() {
         awaitRepliesAtAllLocations();
-        assertThat(observers).as("witnesses of %s", vm).allMatch(Thread::isAlive);
+        assertThat(observers).as("observers of %s", vm).allMatch(Thread::isAlive);
         assertConsistent();
     }
 
@@ -156,7 +156,7 @@ final class VmHistoryChecker implements AutoCloseable {
         assertThat(findOverlappingBoots()).as("boots of %s that answered at the same time", vm).isEmpty();
         filterMonitor.check();
         assertThat(acknowledgedLines)
-                .as("numbers of acknowledged lines: a lost line's number comes again")
+                .as("acknowledged line numbers (a duplicate indicates a lost line)")
                 .isSorted()
                 .doesNotHaveDuplicates();
         if (!acknowledgedLines.isEmpty()) {

@@ -134,7 +134,7 @@ class XenTest {
         Script.run("ip", "link", "set", "xen" + firstServer + "0", "nomaster");
         assertThat(guest.append("while isolated")).contains(2L);
         awaitVmField("primary", secondServer);
-        assertThat(awaitBoot()).as("the first answer once the VM is reassigned").isNotEqualTo(bootId);
+        assertThat(awaitBoot()).as("first boot ID seen after the VM is reassigned").isNotEqualTo(bootId);
         assertThat(guest.append("second")).contains(3L);
 
         Script.run("ip", "link", "set", "xen" + firstServer + "0", "master", "xen0");

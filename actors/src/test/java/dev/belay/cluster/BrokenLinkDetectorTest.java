@@ -30,7 +30,7 @@ class BrokenLinkDetectorTest {
         assertThat(updateAt(6, BROKEN_LINK, ALL_NODES))
                 .isEqualTo(Map.of(BRAVO, List.of(CHARLIE), CHARLIE, List.of(BRAVO)));
         assertThat(updateAt(7, Map.of(), ALL_NODES)).isEmpty();
-        assertThat(updateAt(8, BROKEN_LINK, ALL_NODES)).as("anew").isEmpty();
+        assertThat(updateAt(8, BROKEN_LINK, ALL_NODES)).as("a new failure is not reported until it has persisted").isEmpty();
     }
 
     @Test

@@ -73,7 +73,7 @@ class LeaseRenewerTest {
             int requests = requestCount.get();
             long millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
             assertThat((long) requests)
-                    .as("in %d ms, every 50 and every 100", millis)
+                    .as("requests in %d ms, renewing every 50 ms and retrying every 100 ms", millis)
                     .isLessThanOrEqualTo(millis / 50 + millis / 100 + 4);
             assertThat(renewer.heldIncarnation()).isEqualTo(INCARNATION);
         }

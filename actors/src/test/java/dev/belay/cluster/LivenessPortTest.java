@@ -263,7 +263,7 @@ class LivenessPortTest {
         try (var livenessPort = open(BRAVO, 0)) {
             var authority = leaseAuthorityOfAlpha(livenessPort.port());
             assertThat(authority.renew(ALPHA, INCARNATION).toCompletableFuture())
-                    .as("its journal is not up either")
+                    .as("the peer's journal is not up either")
                     .failsWithin(Duration.ofSeconds(20));
 
             livenessPort.setLeaseAuthority((server, incarnation) ->

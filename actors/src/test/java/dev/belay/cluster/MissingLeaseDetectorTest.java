@@ -24,7 +24,7 @@ class MissingLeaseDetectorTest {
             assertThat(detector.isLost(ALPHA, at(second))).isFalse();
         }
         assertThat(detector.isLost(ALPHA, at(16))).isTrue();
-        assertThat(detector.isLost(BRAVO, at(16))).as("it had one meanwhile").isFalse();
+        assertThat(detector.isLost(BRAVO, at(16))).as("bravo briefly held a lease").isFalse();
         assertThat(detector.isLost(BRAVO, at(24))).isTrue();
     }
 

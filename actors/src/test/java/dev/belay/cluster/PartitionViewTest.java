@@ -33,8 +33,8 @@ class PartitionViewTest {
         var brokenLink = unreachable(ALPHA, BRAVO, BRAVO, ALPHA);
         for (var self : VOTERS) {
             var view = new PartitionView(self, VOTERS, VOTERS, brokenLink);
-            assertThat(view.isReachedByMajoritySide(ALPHA)).as("alpha at %s", self).isTrue();
-            assertThat(view.isReachedByMajoritySide(BRAVO)).as("bravo at %s", self).isTrue();
+            assertThat(view.isReachedByMajoritySide(ALPHA)).as("alpha as seen from %s", self).isTrue();
+            assertThat(view.isReachedByMajoritySide(BRAVO)).as("bravo as seen from %s", self).isTrue();
         }
     }
 

@@ -55,8 +55,8 @@ class PeerQemuBuildsPollerTest {
             var poller = new PeerQemuBuildsPoller(directory, bravo.port());
 
             poller.poll(BRAVO);
-            assertThat(poller.isUsableOnAll("11.2.0-c")).as("nobody says no").isTrue();
-            assertThat(poller.buildOf(WEB_ON_BRAVO)).as("as from an older node").isEmpty();
+            assertThat(poller.isUsableOnAll("11.2.0-c")).as("no peer has reported its builds yet").isTrue();
+            assertThat(poller.buildOf(WEB_ON_BRAVO)).as("bravo does not report builds yet").isEmpty();
 
             bravo.setQemuBuilds(new FakeQemuBuilds(List.of("11.1.4-b", "11.1.3-a"), Set.of("11.1.3-a")));
             // Who answers late counts as one that does not answer.
@@ -82,9 +82,9 @@ class PeerQemuBuildsPollerTest {
 
             bravo.close();
             poller.poll(BRAVO);
-            assertThat(poller.isUsableOnAll("11.2.0-c")).as("as it said last").isFalse();
+            assertThat(poller.isUsableOnAll("11.2.0-c")).as("the last report is kept").isFalse();
             directory.update(List.of(ALPHA));
-            assertThat(poller.isUsableOnAll("11.2.0-c")).as("it was removed").isTrue();
+            assertThat(poller.isUsableOnAll("11.2.0-c")).as("bravo was removed").isTrue();
         }
     }
 

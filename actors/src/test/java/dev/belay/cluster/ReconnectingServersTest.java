@@ -42,7 +42,7 @@ class ReconnectingServersTest {
         probeFails(ConnectResult.SILENT, 1);
         probeSucceeds("41", 2);
         probeFails(ConnectResult.SILENT, 6);
-        assertThat(isReconnecting(6)).as("it may only be slow").isTrue();
+        assertThat(isReconnecting(6)).as("the server may only be slow").isTrue();
         probeSucceeds("41", 7);
         assertThat(isReconnecting(8)).isFalse();
 

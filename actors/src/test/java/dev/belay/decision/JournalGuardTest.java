@@ -29,7 +29,7 @@ class JournalGuardTest {
         assertThat(new VmEvent.PairGranted(AT, ALPHA_REPLICA, BETA_REPLICA).guards()).containsExactly(BETA_GUARD);
         assertThat(new VmEvent.LockstepReached(AT, ALPHA_REPLICA, BETA_REPLICA).guards())
                 .containsExactly(ALPHA_GUARD, BETA_GUARD);
-        assertThat(new VmEvent.SoloGranted(AT, BETA_REPLICA, ALPHA_REPLICA, "why").guards())
+        assertThat(new VmEvent.SoloGranted(AT, BETA_REPLICA, ALPHA_REPLICA, "reason").guards())
                 .containsExactly(BETA_GUARD);
     }
 

@@ -33,7 +33,7 @@ public final class ServerSideInvariants {
             Transition<ReplicaState, ReplicaCommand> transition) {
         var description = "%s on %s -> %s".formatted(input, before, transition);
         var after = transition.state();
-        assertThat(before.epochFloor().isAfter(after.epochFloor())).as("floor fell: " + description).isFalse();
+        assertThat(before.epochFloor().isAfter(after.epochFloor())).as("epoch floor decreased: " + description).isFalse();
         var persisted = before.epochFloor();
         for (var command : transition.commands()) {
             switch (command) {
@@ -41,10 +41,10 @@ public final class ServerSideInvariants {
                 case ReplicaCommand.Launch(var runRight, _, _) -> {
                     assertThat(receivedAction(input)).as(description).isInstanceOf(VmAction.StartReplica.class);
                     assertThat(runRight.epoch().isAfter(before.epochFloor()))
-                            .as("begun twice: " + description)
+                            .as("epoch started twice: " + description)
                             .isTrue();
                     assertThat(persisted)
-                            .as("begun before it is on disk: " + description)
+                            .as("epoch started before it was persisted: " + description)
                             .isEqualTo(runRight.epoch());
                 }
                 case ReplicaCommand.Prepare(var runRight, _, _, _, _) -> {
@@ -55,7 +55,7 @@ public final class ServerSideInvariants {
                                     before.phase() instanceof Running
                                             || (persisted.equals(runRight.epoch())
                                                     && runRight.epoch().isAfter(before.epochFloor())))
-                            .as("begun twice, or before it is on disk: " + description)
+                            .as("epoch started twice or before it was persisted: " + description)
                             .isTrue();
                 }
                 case ReplicaCommand.AwaitSync(var runRight, var primary) -> {
@@ -78,16 +78,16 @@ public final class ServerSideInvariants {
                                                             new ReplicaState.Borrowing(
                                                                     secondary, 0, false)));
                     assertThat(isRetry || secondary.epoch().isAfter(before.epochFloor()))
-                            .as("raised twice: " + description)
+                            .as("sync started twice: " + description)
                             .isTrue();
                     assertThat(isRetry || persisted.equals(secondary.epoch()))
-                            .as("raised before it is on disk: " + description)
+                            .as("sync started before its epoch was persisted: " + description)
                             .isTrue();
                 }
                 case ReplicaCommand.Borrow(var runRight, var mirror) -> {
                     assertThat(activeRunRight(before)).as(description).contains(runRight);
                     assertThat(before.phase())
-                            .as("of one that keeps no disks for it: " + description)
+                            .as("borrowed disks from a server that is not the peer: " + description)
                             .isInstanceOfSatisfying(
                                     Running.class,
                                     running ->
@@ -111,13 +111,13 @@ public final class ServerSideInvariants {
                 case ReplicaCommand.RecordLockstep(var runRight, var peer) -> {
                     assertThat(activeRunRight(before)).as(description).contains(runRight);
                     assertThat(before.activePair().filter(pair -> pair.peer().equals(peer)))
-                            .as("noted of one that is no pair with it: " + description)
+                            .as("lockstep recorded with a replica that is not the peer: " + description)
                             .isPresent();
                 }
                 case ReplicaCommand.GoSolo(var runRight, var loser) -> {
                     assertThat(activeRunRight(before)).as(description).contains(runRight);
                     assertThat(before.phase())
-                            .as("left without an order: " + description)
+                            .as("split from a replica that is not the peer: " + description)
                             .isInstanceOfSatisfying(
                                     Running.class,
                                     running ->
@@ -136,13 +136,13 @@ public final class ServerSideInvariants {
                                         runRight.epoch().isAfter(persisted)
                                                 && !(before.phase() instanceof Running)
                                                 && !(input instanceof ReplicaInput.Discovered))
-                                .as("ended before it is on disk: " + description)
+                                .as("terminated before the epoch was persisted: " + description)
                                 .isFalse();
                 case ReplicaCommand.NotifyEntity(var report) ->
                         checkReport(before, context, input, after, report, persisted);
             }
         }
-        assertThat(persisted).as("on disk is not what is known: " + description).isEqualTo(after.epochFloor());
+        assertThat(persisted).as("persisted epoch floor differs from the state: " + description).isEqualTo(after.epochFloor());
     }
 
     private static void checkReport(
@@ -152,10 +152,10 @@ public final class ServerSideInvariants {
             ReplicaState after,
             VmInput report,
             Epoch persistedFloor) {
-        var description = "%s on %s -> %s tells %s".formatted(input, before, after, report);
+        var description = "%s on %s -> %s reports %s".formatted(input, before, after, report);
         if (report instanceof VmInput.SyncConfirmed(var primary, var secondary)) {
             assertThat(input)
-                    .as("said before it was seen: " + description)
+                    .as("lockstep confirmed before the sync completed: " + description)
                     .isEqualTo(new ReplicaInput.SecondaryInSync(secondary, primary));
         }
         var terminatedReplica =
@@ -168,8 +168,8 @@ public final class ServerSideInvariants {
             return;
         }
         var runRight = terminatedReplica.get();
-        assertThat(runRight.epoch().isAfter(persistedFloor)).as("could start again: " + description).isFalse();
-        assertThat(activeRunRight(after)).as("called over, but: " + description).isNotEqualTo(Optional.of(runRight));
+        assertThat(runRight.epoch().isAfter(persistedFloor)).as("reported as terminated but could start again: " + description).isFalse();
+        assertThat(activeRunRight(after)).as("reported as terminated but may still run: " + description).isNotEqualTo(Optional.of(runRight));
         if (report instanceof VmInput.ReplicaStartFailed) {
             boolean nothingRunning =
                     before.phase() instanceof Terminated
@@ -177,7 +177,7 @@ public final class ServerSideInvariants {
                             || (before.phase() instanceof Absent
                                     && isStart(receivedAction(input))
                                     && !context.hasValidLease());
-            assertThat(nothingRunning).as("told before it was cleared up: " + description).isTrue();
+            assertThat(nothingRunning).as("start failure reported before cleanup: " + description).isTrue();
         }
     }
 
@@ -212,7 +212,7 @@ public final class ServerSideInvariants {
                     assertThat(
                                     !incarnation.equals(Incarnation.NONE)
                                             && isCleanedUp(before, incarnation))
-                            .as("a clean incarnation is revived: " + description)
+                            .as("lease held for an incarnation that was cleaned up: " + description)
                             .isFalse();
                     boolean isServing =
                             transition.state() instanceof IncarnationState.Serving s
@@ -224,14 +224,14 @@ public final class ServerSideInvariants {
                             lastPersist.filter(write -> write.cleanedUp() && write.incarnation().equals(incarnation))
                                     .isPresent();
                     assertThat(!cleanedUp || persisted || isCleanedUp(before, incarnation))
-                            .as("said to be clean before it is on disk: " + description)
+                            .as("cleanup reported before it was persisted: " + description)
                             .isTrue();
                 }
                 case IncarnationCommand.SignOff(var incarnation) -> {
                     boolean persisted =
                             lastPersist.filter(write -> write.cleanedUp() && write.incarnation().equals(incarnation)).isPresent();
                     assertThat(persisted || isCleanedUp(before, incarnation))
-                            .as("said to have ended before it is on disk: " + description)
+                            .as("signed off before the cleanup was persisted: " + description)
                             .isTrue();
                 }
                 case IncarnationCommand.ShutDownGuests _,
@@ -242,7 +242,7 @@ public final class ServerSideInvariants {
         if (transition.state() instanceof IncarnationState.Serving serving
                 && !(before instanceof IncarnationState.Serving)) {
             assertThat(lastPersist)
-                    .as("served before it is on disk: " + description)
+                    .as("serving before the incarnation was persisted: " + description)
                     .contains(new IncarnationCommand.Persist(serving.lastIncarnation(), false));
         }
         if (isCleanedUp(transition.state(), transition.state().lastIncarnation()) && !isCleanedUp(before, transition.state().lastIncarnation())) {

@@ -185,7 +185,7 @@ class StateInputMatrixTest {
         }
         for (var replica : RUN_RIGHTS) {
             inputs.add(new VmInput.SecondaryReady(replica, PAIR_ADDRESS));
-            inputs.add(new VmInput.ReplicaHung(replica, "why"));
+            inputs.add(new VmInput.ReplicaHung(replica, "reason"));
             for (var peer : RUN_RIGHTS) {
                 if (replica.equals(peer)) {
                     continue;
@@ -195,8 +195,8 @@ class StateInputMatrixTest {
                 }
                 inputs.add(new VmInput.SyncCompleted(replica, peer, List.of()));
                 inputs.add(new VmInput.SyncConfirmed(replica, peer));
-                inputs.add(new VmInput.SyncFailed(replica, peer, "why"));
-                inputs.add(new VmInput.PeerLost(replica, peer, "why"));
+                inputs.add(new VmInput.SyncFailed(replica, peer, "reason"));
+                inputs.add(new VmInput.PeerLost(replica, peer, "reason"));
                 inputs.add(new VmInput.HandOver(replica, peer, true));
                 inputs.add(
                         new VmInput.SoloDone(
@@ -237,18 +237,18 @@ class StateInputMatrixTest {
                     new VmInput.ReplicaStarted(
                             runRight, "pid 1", List.of(new VmInput.Timing("started", 7))));
             for (boolean neverRan : List.of(true, false)) {
-                inputs.add(new VmInput.ReplicaStartFailed(runRight, "why", true, neverRan));
-                inputs.add(new VmInput.ReplicaStartFailed(runRight, "why", false, neverRan));
+                inputs.add(new VmInput.ReplicaStartFailed(runRight, "reason", true, neverRan));
+                inputs.add(new VmInput.ReplicaStartFailed(runRight, "reason", false, neverRan));
             }
             inputs.add(new VmInput.GuestPanicked(runRight));
             inputs.add(new VmInput.PeerVouchExpired(runRight));
-            inputs.add(new VmInput.DiskFailed(runRight, "root", "why"));
+            inputs.add(new VmInput.DiskFailed(runRight, "root", "reason"));
             inputs.add(new VmInput.ReplicaSeen(runRight));
             inputs.add(
                     new VmInput.ServerLost(
                             runRight.server(),
                             runRight.incarnation(),
-                            List.of(new Evidence(AT, "witness", "silent"))));
+                            List.of(new Evidence(AT, "witness", "no heartbeat"))));
             inputs.add(new VmInput.FenceProved(runRight.server(), runRight.incarnation(), PROOF));
         }
         return inputs;

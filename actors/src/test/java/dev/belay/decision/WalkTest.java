@@ -219,8 +219,8 @@ class WalkTest {
         for (int step = 0; step < MAX_RECOVERY_STEPS && !hasConverged(state); step++) {
             state = applyInput(state, Samples.BOTH_UP, nextHealthyInput(state), history, transitions);
         }
-        assertThat(hasConverged(state)).as("after the calm half: %s", state).isTrue();
-        assertThat(applyEvents(VmEventHandler.INITIAL_STATE, history)).as("replay").isEqualTo(state);
+        assertThat(hasConverged(state)).as("converged after the recovery phase: %s", state).isTrue();
+        assertThat(applyEvents(VmEventHandler.INITIAL_STATE, history)).as("state after replaying all events").isEqualTo(state);
     }
 
     private static VmState applyInput(
@@ -244,11 +244,11 @@ class WalkTest {
                     && next instanceof VmState.Syncing syncing
                     && syncing.purpose() == PairPurpose.LOCKSTEP) {
                 assertThat(syncing.vm().spec().level())
-                        .as("lockstep after %s", state)
+                        .as("level of a VM that starts lockstep from %s", state)
                         .isEqualTo(dev.belay.model.ProtectionLevel.SYSTEM);
             }
             if (event instanceof VmEvent.RunRightGranted) {
-                assertThat(VmStateMachine.vm(next).shouldRun()).as("a start after %s", input).isTrue();
+                assertThat(VmStateMachine.vm(next).shouldRun()).as("VM started after %s, so its desired state must be RUNNING", input).isTrue();
             }
             state = next;
         }
@@ -376,10 +376,10 @@ class WalkTest {
             case 7 -> new VmInput.ReplicaStarted(runRight, "", List.of(new VmInput.Timing("t", 1)));
             case 8 ->
                     new VmInput.ReplicaStartFailed(
-                            runRight, "why", random.nextBoolean(), random.nextBoolean());
+                            runRight, "reason", random.nextBoolean(), random.nextBoolean());
             case 9, 10 -> new VmInput.ReplicaGone(runRight, cause, "detail");
             case 11 -> new VmInput.GuestPanicked(runRight);
-            case 12 -> new VmInput.DiskFailed(runRight, "root", "why");
+            case 12 -> new VmInput.DiskFailed(runRight, "root", "reason");
             case 13 -> new VmInput.ReplicaSeen(runRight);
             case 14 -> new VmInput.ServerLost(runRight.server(), runRight.incarnation(), List.of());
             case 15 -> new VmInput.FenceProved(runRight.server(), runRight.incarnation(), PROOF);
@@ -392,7 +392,7 @@ class WalkTest {
                             ? new VmInput.LockstepGuestPoweredOff(runRight)
                             : new VmInput.GuestHealthReported(
                                     runRight,
-                                    Optional.of("no room").filter(_ -> random.nextBoolean()));
+                                    Optional.of("disk full").filter(_ -> random.nextBoolean()));
             default -> random.nextInt(3) == 0 ? nextHealthyInput(state) : awaitedInput(state);
         };
     }
@@ -444,11 +444,11 @@ class WalkTest {
                             secondary,
                             SyncStage.values()[random.nextInt(SyncStage.values().length)],
                             random.nextInt(101));
-            case 6 -> new VmInput.SyncFailed(primary, secondary, "why");
+            case 6 -> new VmInput.SyncFailed(primary, secondary, "reason");
             case 7 ->
                     new VmInput.PeerLost(
-                            coinFlip ? primary : secondary, coinFlip ? secondary : primary, "why");
-            case 8 -> new VmInput.ReplicaHung(coinFlip ? primary : secondary, "why");
+                            coinFlip ? primary : secondary, coinFlip ? secondary : primary, "reason");
+            case 8 -> new VmInput.ReplicaHung(coinFlip ? primary : secondary, "reason");
             case 9 ->
                     new VmInput.SoloDone(
                             coinFlip ? primary : secondary, coinFlip ? secondary : primary, List.of());

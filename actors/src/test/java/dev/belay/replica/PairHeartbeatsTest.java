@@ -76,7 +76,7 @@ class PairHeartbeatsTest {
             case PairHeartbeats.VouchRequest(var from, _, _) -> vouchRequests.add(from);
             case PairHeartbeats.PeerRestarting(var from, _) -> restartNotices.add(from);
             case PairHeartbeats.VouchGranted grant -> vouchGrants.add(grant);
-            default -> throw new AssertionError("This is for nobody else: " + message);
+            default -> throw new AssertionError("Unexpected outgoing message: " + message);
         }
     }
 

@@ -78,7 +78,7 @@ class ComponentActorTest {
     @Test
     void diskThatHangsOnFirstPollIsReportedAsFailed() throws InterruptedException {
         var release = new CountDownLatch(1);
-        var unknownDisk = new Component(Kind.DISK, "/srv", Health.UNKNOWN, "it has not answered yet");
+        var unknownDisk = new Component(Kind.DISK, "/srv", Health.UNKNOWN, "no reading yet");
         KIT.spawn(
                 ComponentActor.create(
                         new FakeSensor(

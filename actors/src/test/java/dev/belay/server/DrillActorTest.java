@@ -66,8 +66,8 @@ class DrillActorTest {
     void refusesConcurrentDrills() throws Exception {
         assertThat(checkIdle()).isEmpty();
         assertThat(prepare()).isEmpty();
-        assertThat(checkIdle()).as("whoever wants another server").isPresent();
-        assertThat(prepare()).as("whoever wants this one, too").isPresent();
+        assertThat(checkIdle()).as("a drill of another server").isPresent();
+        assertThat(prepare()).as("a second drill of this server").isPresent();
 
         drillActor.tell(new DrillActor.Isolate());
 
@@ -78,11 +78,11 @@ class DrillActorTest {
     @Test
     void doesNotIsolateUnlessPrepared() {
         drillActor.tell(new DrillActor.Isolate());
-        isolation.missingPrerequisite = Optional.of("there is no nft");
-        assertThat(prepare()).hasValue("there is no nft");
+        isolation.missingPrerequisite = Optional.of("nft is not installed");
+        assertThat(prepare()).hasValue("nft is not installed");
         drillActor.tell(new DrillActor.Isolate());
 
-        assertThat(checkIdle()).as("answered after all others").isEmpty();
+        assertThat(checkIdle()).as("idle after all earlier messages were processed").isEmpty();
         assertThat(isolation.isolations).isEmpty();
     }
 }

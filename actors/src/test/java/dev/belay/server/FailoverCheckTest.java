@@ -71,7 +71,7 @@ class FailoverCheckTest {
         actor.tell(new FailoverCheck.Tick());
         candidates = List.of(WEB_CANDIDATE);
         actor.tell(new FailoverCheck.Tick());
-        assertThat(nextReport()).as("it is gone").isEmpty();
+        assertThat(nextReport()).as("the VM is no longer a candidate").isEmpty();
         assertThat(checkCount).hasValue(2);
     }
 
@@ -101,7 +101,7 @@ class FailoverCheckTest {
                     return Collections.frequency(checkedVms, DB) >= 3;
                 });
         assertThat(reports).anyMatch(report -> report.keySet().equals(Set.of(firstHanging, secondHanging, DB)));
-        assertThat(checkedVms).as("each hangs still").containsOnlyOnce(firstHanging, secondHanging);
+        assertThat(checkedVms).as("a check that still hangs is not repeated").containsOnlyOnce(firstHanging, secondHanging);
     }
 
     @Test
@@ -125,11 +125,11 @@ class FailoverCheckTest {
 
     @Test
     void reportsDiskConflictWithoutRunningCheck() throws InterruptedException {
-        candidates = List.of(candidate(DB, "VM 'web' has its disk."));
+        candidates = List.of(candidate(DB, "VM 'web' uses the same disk."));
         KIT.spawn(FailoverCheck.create(() -> candidates, this::check, reports::add))
                 .tell(new FailoverCheck.Tick());
 
-        assertThat(nextReport()).isEqualTo(Map.of(DB, "VM 'web' has its disk."));
+        assertThat(nextReport()).isEqualTo(Map.of(DB, "VM 'web' uses the same disk."));
         assertThat(checkCount).hasValue(0);
     }
 }

@@ -82,7 +82,7 @@ class ServerEntityTest {
 
         @Override
         public Duration longestLeaseWait() {
-            throw new AssertionError("the journal says it");
+            throw new AssertionError("the wait must use the lease terms in the journal");
         }
 
         @Override

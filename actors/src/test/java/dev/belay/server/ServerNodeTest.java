@@ -75,12 +75,12 @@ class ServerNodeTest {
         InvocationHandler handler =
                 (self, method, arguments) ->
                         switch (method.getName()) {
-                            case "observe" -> {
+                            case "setListener" -> {
                                 hypervisorListener.complete((Consumer<ReplicaEvent>) arguments[0]);
                                 yield null;
                             }
-                            case "running" -> List.of(RUNNING_PRIMARY);
-                            case "trouble" -> Optional.empty();
+                            case "runningReplicas" -> List.of(RUNNING_PRIMARY);
+                            case "guestProblem" -> Optional.empty();
                             case "start" -> {
                                 startedReplicas.add((RunRight) arguments[0]);
                                 yield startResult((RunRight) arguments[0]);
@@ -90,7 +90,7 @@ class ServerNodeTest {
                                 yield new CompletableFuture<>();
                             }
                             case "qemu" -> Optional.empty();
-                            case "copies" -> Map.of();
+                            case "remainingSyncTimes" -> Map.of();
                             default -> method.getReturnType() == boolean.class ? false : null;
                         };
         return new Hypervisor(

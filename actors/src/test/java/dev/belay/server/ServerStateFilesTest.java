@@ -43,7 +43,7 @@ class ServerStateFilesTest {
 
     @Test
     void throwsWhenEpochFloorCannotBeWritten() throws Exception {
-        Files.writeString(directory.resolve("epochs"), "a file where the folder should be");
+        Files.writeString(directory.resolve("epochs"), "a file instead of a directory");
         assertThatThrownBy(() -> new EpochFloorStore(directory.resolve("epochs")).write(WEB, new Epoch(1)))
                 .isInstanceOf(UncheckedIOException.class);
     }
@@ -74,7 +74,7 @@ class ServerStateFilesTest {
 
         Files.writeString(path, "boot-a 3 clean\n");
         assertThat(new IncarnationFile(path, longerTerms).conflictingLeaseTerms())
-                .as("of a version that did not write them")
+                .as("file from a release that did not store lease terms")
                 .isEmpty();
         assertThat(new IncarnationFile(path, longerTerms).read())
                 .contains(new IncarnationFile.Entry("boot-a", new Incarnation(3), true));

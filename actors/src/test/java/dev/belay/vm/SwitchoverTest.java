@@ -137,7 +137,7 @@ class SwitchoverTest {
     void refusesWhenPeerIsLostBeforeHandover() {
         requestSwitchover();
 
-        deliver(new VmInput.PeerLost(primary, secondary, "silence"));
+        deliver(new VmInput.PeerLost(primary, secondary, "no heartbeat"));
 
         assertRefused();
     }

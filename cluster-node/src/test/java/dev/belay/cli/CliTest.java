@@ -389,10 +389,10 @@ class CliTest {
         var web = new VmName("web");
         var runRight = ((VmState.Running) node.cluster.vms().getFirst()).runRight();
         node.cluster.tell(
-                web, new VmInput.GuestHealthReported(runRight, Optional.of("its guest's kernel panics")));
+                web, new VmInput.GuestHealthReported(runRight, Optional.of("kernel panic")));
 
         assertThat(belay("vm list")).isZero();
-        assertThat(out()).contains("web: its guest's kernel panics");
+        assertThat(out()).contains("web: kernel panic");
     }
 
     @Test
@@ -646,7 +646,7 @@ class CliTest {
         assertThat(belay("vm list --lab small")).isZero();
         assertThat(out()).contains("belay vm --lab small create -f <file>");
         assertThat(belay("vm create --lab small -f " + specFile)).isZero();
-        assertThat(belay("vm list --name small")).as("as of a lab").isZero();
+        assertThat(belay("vm list --name small")).as("--name also selects a lab").isZero();
         belay("vm stop web --lab small --kill --wait");
         assertThat(belay("vm show web --lab small --json")).isZero();
         assertThat(out()).contains("belay vm --lab small start web\"");
@@ -805,7 +805,7 @@ class CliTest {
         assertThat(belay("server readmit beta")).isZero();
         assertThat(out()).startsWith("beta: absent").contains("start the node");
 
-        assertThat(belay("server readmit gamma")).as("a witness votes, too").isEqualTo(1);
+        assertThat(belay("server readmit gamma")).as("the command also applies to a witness").isEqualTo(1);
         assertThat(err()).contains("gamma lost nothing");
         assertThat(belay("server readmit delta")).isEqualTo(1);
         assertThat(err()).contains("no server or witness named 'delta'");
@@ -866,7 +866,7 @@ class CliTest {
     void omitsConsoleHintWhenSerialConsoleIsConfigured() throws IOException {
         var consoleSpec =
                 Files.writeString(
-                        directory.resolve("told.yaml"),
+                        directory.resolve("console.yaml"),
                         "name: db\nmemoryMiB: 64\nkernel: /k\ninitrd: /i\ncommandLine: console=ttyS0\n");
         belay("vm create -f " + consoleSpec);
 
@@ -973,7 +973,7 @@ class CliTest {
 
     @Test
     void screenshotReportsUnwritableFile() {
-        node.cluster.guestOutput = Optional.of("picture");
+        node.cluster.guestOutput = Optional.of("screenshot");
         belay("vm create -f " + specFile);
         var file = directory.resolve("missing/web.png");
 

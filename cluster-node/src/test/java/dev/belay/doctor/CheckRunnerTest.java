@@ -14,8 +14,8 @@ import org.junit.jupiter.api.Timeout;
 
 @Timeout(300)
 class CheckRunnerTest {
-    private static final Finding GOOD = Finding.good("a", "It is.");
-    private static final Finding BAD = Finding.bad("b", "It is not.", "Mend it.");
+    private static final Finding GOOD = Finding.good("a", "Passed.");
+    private static final Finding BAD = Finding.bad("b", "Failed.", "Fix the cause.");
 
     private final List<String> reportedSlowChecks = new ArrayList<>();
 
@@ -60,7 +60,7 @@ class CheckRunnerTest {
         var interrupted = new CountDownLatch(1);
         Check hangingCheck =
                 new FakeCheck(
-                        "endless",
+                        "hanging",
                         () -> {
                             try {
                                 new CountDownLatch(1).await();
@@ -88,7 +88,7 @@ class CheckRunnerTest {
                                             awaitLatch(quickCheckRan);
                                         }))
                 .containsExactly(hangingCheck.timeoutFinding(), GOOD);
-        assertThat(reportedSlowChecks).contains("endless");
+        assertThat(reportedSlowChecks).contains("hanging");
         interrupted.await();
     }
 

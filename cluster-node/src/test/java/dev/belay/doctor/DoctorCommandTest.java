@@ -46,7 +46,7 @@ class DoctorCommandTest {
                 .valueStream()
                 .filter(finding -> finding.path("about").asText().equals(subject))
                 .findFirst()
-                .orElseThrow(() -> new AssertionError("nothing about " + subject + " in " + out));
+                .orElseThrow(() -> new AssertionError("no finding for " + subject + " in " + out));
     }
 
     /** Its own port is held by this test, which is no node. */
@@ -103,13 +103,13 @@ class DoctorCommandTest {
         DoctorCommand.print(
                 printer,
                 List.of(
-                        Finding.bad("port 1", "It is taken.", "End it."),
-                        Finding.good("clock", "It is set.")));
+                        Finding.bad("port 1", "Port is in use.", "Stop the process."),
+                        Finding.good("clock", "Synchronized.")));
         printer.flush();
         assertThat(out.toString().lines())
                 .containsExactly(
-                        "bad      port 1  It is taken.",
-                        "                 End it.",
-                        "good     clock   It is set.");
+                        "bad      port 1  Port is in use.",
+                        "                 Stop the process.",
+                        "good     clock   Synchronized.");
     }
 }

@@ -166,21 +166,21 @@ class HostChecksTest {
     void reportsEachMissingProgramOnceWithRemedy() {
         var missingPrerequisites =
                 List.of(
-                        new MissingPrerequisite("QEMU", "No system.", "Install it."),
-                        new MissingPrerequisite("QEMU", "No img.", "Install it."),
-                        new MissingPrerequisite("ip", "No ip.", "Install iproute2."));
+                        new MissingPrerequisite("QEMU", "qemu-system is missing.", "Install it."),
+                        new MissingPrerequisite("QEMU", "qemu-img is missing.", "Install it."),
+                        new MissingPrerequisite("ip", "ip is missing.", "Install iproute2."));
 
         assertThat(RequiredProgramsCheck.evaluate(missingPrerequisites, true, Optional.empty()))
                 .containsExactly(
-                        Finding.bad("QEMU", "No system.", "Install it."),
-                        Finding.bad("ip", "No ip.", "Install iproute2."));
+                        Finding.bad("QEMU", "qemu-system is missing.", "Install it."),
+                        Finding.bad("ip", "ip is missing.", "Install iproute2."));
         assertThat(RequiredProgramsCheck.evaluate(missingPrerequisites, false, Optional.empty()).getFirst().remedy())
                 .contains("belay node --help", "Install it.");
     }
 
     @Test
     void acceptsQemuReportedByRunningNode() {
-        var missingPrerequisites = List.of(new MissingPrerequisite("QEMU", "No system.", "Install it."));
+        var missingPrerequisites = List.of(new MissingPrerequisite("QEMU", "qemu-system is missing.", "Install it."));
         assertThat(RequiredProgramsCheck.evaluate(missingPrerequisites, false, Optional.of("11.1.3")))
                 .singleElement()
                 .satisfies(finding -> {
@@ -194,7 +194,7 @@ class HostChecksTest {
         var findings =
                 HardwareHealthCheck.evaluate(
                         List.of(
-                                new Component(Kind.DRIVE, "/dev/sda", Health.FAILED, "it fails"),
+                                new Component(Kind.DRIVE, "/dev/sda", Health.FAILED, "SMART failure"),
                                 new Component(Kind.DRIVE, "/dev/sdb", Health.HEALTHY, ""),
                                 new Component(Kind.MEMORY, "", Health.UNKNOWN, "no EDAC"),
                                 new Component(Kind.PRESSURE, "io", Health.DEGRADED, "busy")));

@@ -38,13 +38,13 @@ class LocalNodeCheckTest {
     void reportsWhyNodeIsNotReady() {
         node.cluster.readiness =
                 new Readiness(
-                        false, "no quorum answers", new ServerName("alpha"), Optional.empty());
+                        false, "quorum is unreachable", new ServerName("alpha"), Optional.empty());
 
         assertThat(newCheck().run())
                 .first()
                 .satisfies(finding -> {
                     assertThat(finding.verdict()).isEqualTo(Verdict.BAD);
-                    assertThat(finding.description()).contains("no quorum answers");
+                    assertThat(finding.description()).contains("quorum is unreachable");
                     assertThat(finding.remedy()).contains("quorum");
                 });
     }

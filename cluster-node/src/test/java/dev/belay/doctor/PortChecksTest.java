@@ -75,7 +75,7 @@ class PortChecksTest {
                 "udp UNCONN 0 0 0.0.0.0:7356 0.0.0.0:* users:((\"nginx\",pid=9,fd=6))",
                 "tcp LISTEN 0 1 *:17356 *:* users:((\"nginx\",pid=9,fd=6))",
                 "udp UNCONN 0 0 0.0.0.0:7359 0.0.0.0:*",
-                "what is this?"
+                "malformed line"
             })
     void ignoresUnrelatedAndKernelSockets(String line) {
         assertThat(evaluateLocalPorts(true, line)).extracting(Finding::verdict).containsExactly(Verdict.GOOD);

@@ -45,7 +45,7 @@ class FenceAgentCheckTest {
 
     @Test
     void invokesOnlyMetadataAndStatusActions() throws Exception {
-        var agent = agent("fence_it", standardAgentBody("exit 0"));
+        var agent = agent("fence_test", standardAgentBody("exit 0"));
 
         assertThat(new FenceAgentCheck().test(agent, TIMEOUT).error()).isEmpty();
         assertThat(recordedActions()).containsExactly("action=metadata", "action=status");
@@ -53,10 +53,10 @@ class FenceAgentCheckTest {
 
     @Test
     void reportsLoginFailure() throws Exception {
-        var agent = agent("fence_it", standardAgentBody("echo 'Login failed'; exit 1"));
+        var agent = agent("fence_test", standardAgentBody("echo 'Login failed'; exit 1"));
 
         assertThat(new FenceAgentCheck().test(agent, TIMEOUT).error())
-                .hasValueSatisfying(error -> assertThat(error).contains("fence_it", "Login failed"));
+                .hasValueSatisfying(error -> assertThat(error).contains("fence_test", "Login failed"));
     }
 
     @Test
@@ -74,13 +74,13 @@ class FenceAgentCheckTest {
     /** It may take every word that it does not know for "off". */
     @Test
     void skipsStatusCheckForCustomPrograms() throws Exception {
-        assertThat(new FenceAgentCheck().test(agent("own", "exit 0"), TIMEOUT))
+        assertThat(new FenceAgentCheck().test(agent("custom", "exit 0"), TIMEOUT))
                 .extracting(Result::wasTested)
                 .isEqualTo(false);
         assertThat(directory.resolve("told")).doesNotExist();
 
         // Who has no metadata may not know the other words either.
-        assertThat(new FenceAgentCheck().test(agent("fence_own", "exit 0"), TIMEOUT).wasTested()).isFalse();
+        assertThat(new FenceAgentCheck().test(agent("fence_custom", "exit 0"), TIMEOUT).wasTested()).isFalse();
         assertThat(recordedActions()).containsExactly("action=metadata");
     }
 
@@ -111,7 +111,7 @@ class FenceAgentCheckTest {
 
     @Test
     void distrustsAgentThatReportsLiveServerAsOff() throws Exception {
-        var agent = agent("fence_it", standardAgentBody("exit 2"));
+        var agent = agent("fence_test", standardAgentBody("exit 2"));
 
         var lock = new FenceAgentLock();
         var program = program(agent, lock);
@@ -129,7 +129,7 @@ class FenceAgentCheckTest {
     @Test
     void powerOffPreemptsRunningCheck() throws Exception {
         var lock = new FenceAgentLock();
-        var agent = agent("fence_it", standardAgentBody("exec sleep 600"));
+        var agent = agent("fence_test", standardAgentBody("exec sleep 600"));
         var checkFinished = new CompletableFuture<Boolean>();
         Thread.ofPlatform()
                 .daemon()

@@ -88,12 +88,12 @@ class FenceAgentProgramTest {
     void capturesOutputOfAgentThatExitsImmediately() throws Exception {
         var call =
                 FenceAgentCall.run(
-                        new ProcessBuilder("echo", "words"),
+                        new ProcessBuilder("echo", "output"),
                         Map.of(),
                         "metadata",
                         Duration.ofSeconds(60));
 
-        assertThat(call.output().get(1, TimeUnit.MINUTES)).isEqualTo("words");
+        assertThat(call.output().get(1, TimeUnit.MINUTES)).isEqualTo("output");
     }
 
     @Test

@@ -337,7 +337,7 @@ final class SampleDescriptions {
         } catch (ImportException e) {
             return e.getMessage() + " " + e.remedy();
         }
-        throw new AssertionError("Expected a refusal");
+        throw new AssertionError("Expected an ImportException");
     }
 
     static String importError(byte[] content) {

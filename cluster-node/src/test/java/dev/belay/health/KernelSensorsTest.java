@@ -61,7 +61,7 @@ class KernelSensorsTest {
             setErrorCounts(5000, 0);
             var sensor = new MemorySensor(root);
             assertThat(sensor.poll().getFirst().health())
-                    .as("nobody knows when they were")
+                    .as("errors from before the first poll are ignored")
                     .isEqualTo(Health.HEALTHY);
             setErrorCounts(5000 + MemorySensor.MAX_CORRECTED_ERRORS_PER_DAY, 0);
             assertThat(sensor.poll().getFirst().health()).isEqualTo(Health.HEALTHY);
@@ -74,7 +74,7 @@ class KernelSensorsTest {
                     .as("a day later")
                     .isEqualTo(Health.HEALTHY);
             setErrorCounts(0, 0);
-            assertThat(sensor.poll().getFirst().health()).as("set back").isEqualTo(Health.HEALTHY);
+            assertThat(sensor.poll().getFirst().health()).as("after a counter reset").isEqualTo(Health.HEALTHY);
         }
 
         @Test

@@ -58,7 +58,7 @@ class ApiLimitsTest {
             assertThat(throttledResponse.raw().headers().firstValue("Retry-After")).contains("1");
             assertThat(node.get("/api/v1/health/live").status()).isEqualTo(200);
             assertThat(node.send("POST", "/api/v1/vms/none/start", "", "").status())
-                    .as("an order is always taken")
+                    .as("commands are not rate limited")
                     .isEqualTo(404);
         }
     }

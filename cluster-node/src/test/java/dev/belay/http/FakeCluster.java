@@ -409,7 +409,7 @@ public final class FakeCluster
                             new VmInput.ReplicaStarted(
                                     runRight, "", List.of(new VmInput.Timing("QEMU started", 42))));
             case VmAction.StopReplica(var runRight, _) ->
-                    tell(vm, new VmInput.ReplicaGone(runRight, VmInput.Cause.STOPPED, "as ordered"));
+                    tell(vm, new VmInput.ReplicaGone(runRight, VmInput.Cause.STOPPED, "stop requested"));
             case VmAction.PrepareSecondary(var secondary, _, _, _, _) ->
                     tell(
                             vm,

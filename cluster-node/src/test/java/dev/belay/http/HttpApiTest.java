@@ -194,7 +194,7 @@ class HttpApiTest {
         vm = node.get("/api/v1/vms/web").body();
         assertThat(vm.path("primary").asText()).isEqualTo("beta");
         assertThat(vm.path("secondary").asText()).isEqualTo("alpha");
-        assertThat(vm.path("failovers").asInt()).as("nothing failed").isZero();
+        assertThat(vm.path("failovers").asInt()).as("a switchover does not count as a failover").isZero();
         assertThat(node.get("/api/v1/vms/web/failovers").body().at("/0/planned").asBoolean())
                 .isTrue();
 

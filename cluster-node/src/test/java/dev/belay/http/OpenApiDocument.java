@@ -49,7 +49,7 @@ final class OpenApiDocument {
         if (schema instanceof ObjectNode object) {
             if (schema.path("nullable").isBoolean()) {
                 assertThat(schema.path("type").isTextual())
-                        .as("a type beside nullable in %s", schema)
+                        .as("a nullable schema must declare its type: %s", schema)
                         .isTrue();
                 var type = schema.path("type").asText();
                 object.putArray("type").add(type).add("null");

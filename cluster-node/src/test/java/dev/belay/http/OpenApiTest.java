@@ -131,7 +131,7 @@ class OpenApiTest {
     @Test
     void everyOperationIsRouted() {
         for (var operation : operations()) {
-            var path = "/api/v1" + operation.path().replaceAll("\\{\\w+}", "alpha") + "?never=so";
+            var path = "/api/v1" + operation.path().replaceAll("\\{\\w+}", "alpha") + "?invalid=1";
 
             var response = node.send(operation.method(), path, "", "");
 

@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Who is answered, wherever a request comes from: none of these is sent. */
 class TokenAuthenticationTest {
-    private static final ActorSystem<Void> SYSTEM = ActorSystem.create(Behaviors.empty(), "gate");
+    private static final ActorSystem<Void> SYSTEM = ActorSystem.create(Behaviors.empty(), "token-auth");
     private static final String TOKEN = "0123456789abcdef/+==";
     private static final String REMOTE_ADDRESS = "192.0.2.7";
 

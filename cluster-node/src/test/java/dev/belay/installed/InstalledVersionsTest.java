@@ -53,7 +53,7 @@ class InstalledVersionsTest {
 
         assertThat(runCleanup(2)).containsExactly("0.1.0");
         assertThat(versions.get(Link.PREVIOUS)).isEmpty();
-        assertThat(home.resolve("java")).as("its old path").doesNotExist();
+        assertThat(home.resolve("java")).as("legacy Java link").doesNotExist();
         assertThat(home.toFile().list()).containsExactlyInAnyOrder("run", "current", "newest");
         assertThat(home.resolve("run").toFile().list())
                 .containsExactlyInAnyOrder("0.2.1", "qemu-new");
@@ -71,7 +71,7 @@ class InstalledVersionsTest {
         } finally {
             qemuProcess.destroyForcibly().onExit().join();
         }
-        assertThat(versions.deleteUnused(2, "old"::equals)).as("a VM elsewhere runs in it").isEmpty();
+        assertThat(versions.deleteUnused(2, "old"::equals)).as("QEMU is in use on another server").isEmpty();
         assertThat(runCleanup(2)).containsExactly("qemu-old");
     }
 

@@ -71,6 +71,6 @@ class ExclusionDetectorTest {
     void lossOfQuorumRestartsTimeout() {
         assertThat(isExcluded(1, true, Duration.ZERO)).isFalse();
         assertThat(isExcluded(1, false, AFTER_TIMEOUT.dividedBy(2))).isFalse();
-        assertThat(isExcluded(1, true, AFTER_TIMEOUT)).as("counted anew").isFalse();
+        assertThat(isExcluded(1, true, AFTER_TIMEOUT)).as("timeout restarted").isFalse();
     }
 }

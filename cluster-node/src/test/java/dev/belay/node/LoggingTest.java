@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
 class LoggingTest {
-    private static final String MESSAGE = "said while nobody reads";
+    private static final String MESSAGE = "logged while output is blocked";
 
     /** As when the disk with the log stands still. */
     @Test

@@ -32,7 +32,7 @@ class OutOfMemoryExitTest {
                         .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                         .start();
         try {
-            assertThat(process.waitFor(60, TimeUnit.SECONDS)).as("it has ended").isTrue();
+            assertThat(process.waitFor(60, TimeUnit.SECONDS)).as("process exited").isTrue();
             assertThat(process.exitValue()).isEqualTo(3);
         } finally {
             process.destroyForcibly();

@@ -19,9 +19,9 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 
 class VmEntityActivatorTest {
-    private static final VmName MEDIUM_PRIORITY_VM = new VmName("here");
-    private static final VmName LOW_PRIORITY_VM = new VmName("dull");
-    private static final VmName HIGH_PRIORITY_VM = new VmName("vital");
+    private static final VmName MEDIUM_PRIORITY_VM = new VmName("medium");
+    private static final VmName LOW_PRIORITY_VM = new VmName("low");
+    private static final VmName HIGH_PRIORITY_VM = new VmName("high");
 
     private final Set<VmName> activeEntities = ConcurrentHashMap.newKeySet();
     private final List<VmName> activations = new CopyOnWriteArrayList<>();
@@ -45,7 +45,7 @@ class VmEntityActivatorTest {
                             activations.add(vm);
                             activeEntities.add(vm);
                         });
-        return new PeriodicTask("decider-watch", "start VM coordinators", activator::activateEntities);
+        return new PeriodicTask("vm-entity-activator", "activate VM entities", activator::activateEntities);
     }
 
     @Test

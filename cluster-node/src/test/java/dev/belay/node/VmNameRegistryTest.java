@@ -8,7 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 class VmNameRegistryTest {
-    private static final VmName LOCALLY_KNOWN_VM = new VmName("here");
+    private static final VmName LOCALLY_KNOWN_VM = new VmName("known");
     private static final VmName NEW_VM = new VmName("new");
 
     @Test

@@ -22,16 +22,16 @@ class FileAccessProblemTest {
 
     @BeforeEach
     void createImage() throws IOException {
-        image = Files.writeString(directory.resolve("web.qcow2"), "some");
+        image = Files.writeString(directory.resolve("web.qcow2"), "data");
     }
 
     private static String problem(Path file) {
-        return FileAccessProblem.of("The image", file).orElse("nothing");
+        return FileAccessProblem.of("The image", file).orElse("no problem");
     }
 
     @Test
     void explainsWhyFileIsUnusable() throws IOException {
-        assertThat(problem(image)).isEqualTo("nothing");
+        assertThat(problem(image)).isEqualTo("no problem");
         assertThat(problem(directory)).contains("is a directory");
         assertThat(problem(directory.resolve("db.qcow2")))
                 .endsWith("db.qcow2 does not exist on this server.");
@@ -62,7 +62,7 @@ class FileAccessProblemTest {
     @Test
     void suggestsChmodForUnreadableFile() throws IOException {
         Files.setPosixFilePermissions(image, PosixFilePermissions.fromString("-w-------"));
-        assumeThat(Files.isReadable(image)).as("root reads everything").isFalse();
+        assumeThat(Files.isReadable(image)).as("file is readable (always true for root)").isFalse();
 
         assertThat(problem(image)).contains("mode -w-------", "chmod a+r " + image);
     }

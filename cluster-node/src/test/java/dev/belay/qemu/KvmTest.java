@@ -74,6 +74,6 @@ class KvmTest {
             }
             System.out.println(line);
         }
-        return "the scenarios' process exited";
+        return "the scenario process exited";
     }
 }

@@ -40,7 +40,7 @@ class LockstepSelfTestResultTest {
         @Override
         public void close() throws IOException {
             closeCount.incrementAndGet();
-            throw new IOException("it does not go away");
+            throw new IOException("cleanup failed");
         }
     }
 
@@ -68,7 +68,7 @@ class LockstepSelfTestResultTest {
 
     @Test
     void cachesSuccessEvenIfCleanupFails() {
-        var resultsDir = Optional.of(dir.resolve("proofs"));
+        var resultsDir = Optional.of(dir.resolve("results"));
         var firstRun = selfTest(resultsDir);
         firstRun.start();
         await().atMost(Duration.ofSeconds(60)).until(() -> firstRun.problem().isEmpty());
@@ -81,8 +81,8 @@ class LockstepSelfTestResultTest {
 
     @Test
     void reportsLockOwnerWhileWaitingForLock() throws IOException {
-        var lock = Files.createDirectories(dir.resolve("proofs")).resolve("lock");
-        var selfTest = selfTest(Optional.of(dir.resolve("proofs")));
+        var lock = Files.createDirectories(dir.resolve("results")).resolve("lock");
+        var selfTest = selfTest(Optional.of(dir.resolve("results")));
         try (var channel =
                 FileChannel.open(lock, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
             channel.lock();
@@ -113,7 +113,7 @@ class LockstepSelfTestResultTest {
 
     @Test
     void cachedSuccessIgnoresTscJitterButNotKernelChange() {
-        var resultsDir = Optional.of(dir.resolve("proofs"));
+        var resultsDir = Optional.of(dir.resolve("results"));
         var firstRun = selfTest(resultsDir, "6.12.1", 2_400_000);
         firstRun.start();
         await().atMost(Duration.ofSeconds(60)).until(firstRun::hasPassed);

@@ -42,14 +42,14 @@ class MissingSourceImageTest {
                 .contains(image);
 
         var vmDirectory = Files.createDirectories(diskCopies.paths().root().resolve("web"));
-        Files.writeString(vmDirectory.resolve("root.raw"), "its bytes");
+        Files.writeString(vmDirectory.resolve("root.raw"), "data");
         assertThat(check.problems(diskCopies.withoutUnneededImages(spec))).isEmpty();
 
         Files.writeString(
                 vmDirectory.resolve("mark.json"),
                 "{\"kind\":\"UNUSED\",\"epoch\":{\"value\":1},\"disks\":[\"root\"]}");
         assertThat(check.problems(diskCopies.withoutUnneededImages(spec)))
-                .as("it is made anew for a guest that has not run")
+                .as("the image is needed to recreate a disk that was never used")
                 .isNotEmpty();
     }
 }

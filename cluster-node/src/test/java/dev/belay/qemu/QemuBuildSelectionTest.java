@@ -152,7 +152,7 @@ class QemuBuildSelectionTest {
         var primaryRunRight = new RunRight(new VmName("web"), new Epoch(1), ALPHA, INCARNATION);
         var secondaryRunRight = new RunRight(new VmName("web"), new Epoch(2), BRAVO, INCARNATION);
         awaitResult(primaryHost.replicas().start(primaryRunRight, spec("web"), DiskHistory.NONE));
-        assertThat(qemuBuildOf(primaryHost, primaryRunRight)).as("what all servers have").contains(oldBuild);
+        assertThat(qemuBuildOf(primaryHost, primaryRunRight)).as("the newest build that all servers have").contains(oldBuild);
 
         allHaveNewBuild = true;
         var newVmRunRight = new RunRight(new VmName("late"), new Epoch(1), ALPHA, INCARNATION);

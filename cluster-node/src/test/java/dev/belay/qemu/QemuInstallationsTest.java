@@ -92,7 +92,7 @@ class QemuInstallationsTest {
         assertThat(installations("11.2.0-c").forNewVm().version()).isEqualTo("11.1.4");
 
         buildsOnAllServers = Set.of();
-        assertThat(installations("11.2.0-c").forNewVm().version()).as("its own").isEqualTo("11.2.0");
+        assertThat(installations("11.2.0-c").forNewVm().version()).as("falls back to the configured build").isEqualTo("11.2.0");
     }
 
     @Test
@@ -107,7 +107,7 @@ class QemuInstallationsTest {
     void secondaryRequiresSameQemuVersionAsPrimary() throws IOException {
         install("11.1.3-a", 1);
         install("11.2.0-c", 3);
-        assertThat(chooseInstallationFor(PairPurpose.LOCKSTEP).version()).as("nobody says").isEqualTo("11.2.0");
+        assertThat(chooseInstallationFor(PairPurpose.LOCKSTEP).version()).as("the primary's build is unknown").isEqualTo("11.2.0");
 
         remoteBuild = Optional.of("11.1.3-a");
         assertThat(chooseInstallationFor(PairPurpose.LOCKSTEP).version()).isEqualTo("11.1.3");
@@ -115,7 +115,7 @@ class QemuInstallationsTest {
 
         remoteBuild = Optional.of("11.2.0-other");
         assertThat(chooseInstallationFor(PairPurpose.LOCKSTEP).version())
-                .as("the same version, built anew")
+                .as("another build of the same version")
                 .isEqualTo("11.2.0");
 
         for (var unknownBuild : List.of("11.1.2-gone", "../../etc", "11.1.3-a/bin")) {

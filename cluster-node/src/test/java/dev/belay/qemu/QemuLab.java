@@ -158,7 +158,7 @@ public final class QemuLab implements AutoCloseable {
             throw new IllegalStateException(
                     "Expected the environment variable "
                             + variable
-                            + " to name a file, since tests on the real QEMU were asked for");
+                            + " to contain a file path, because this test needs a real QEMU");
         }
         return Path.of(value);
     }

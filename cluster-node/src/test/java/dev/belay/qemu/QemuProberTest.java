@@ -86,7 +86,7 @@ class QemuProberTest {
         assertThat(QemuProber.describeMismatch(COMMAND_LINE, "pc-q35-11.1,accel=kvm", "EPYC").orElseThrow())
                 .contains(MACHINE + " but", "belay.qemu.machine", "pc-q35-11.1,accel=kvm");
         assertThat(QemuProber.describeMismatch(COMMAND_LINE, "pc-i440fx-11.1,accel=kvm:tcg", "EPYC"))
-                .as("the accelerator in use counts, not the setting")
+                .as("a changed accelerator setting is not a mismatch")
                 .isEmpty();
         assertThat(QemuProber.describeMismatch(COMMAND_LINE, MACHINE, "").orElseThrow())
                 .contains("CPU model 'EPYC'", "belay.qemu.cpu is now ''");

@@ -75,15 +75,15 @@ class RealBorrowingTest {
             var failedAtNanos = System.nanoTime();
             assertThat(lab.a.nextEvent(Duration.ofSeconds(30)))
                     .isInstanceOf(ReplicaEvent.DiskFailed.class);
-            System.out.printf("measured: told %d ms%n", (System.nanoTime() - failedAtNanos) / 1_000_000);
+            System.out.printf("measured: failure reported after %d ms%n", (System.nanoTime() - failedAtNanos) / 1_000_000);
             borrowMirrorDisks();
-            System.out.printf("measured: goes on %d ms%n", (System.nanoTime() - failedAtNanos) / 1_000_000);
+            System.out.printf("measured: guest resumed after %d ms%n", (System.nanoTime() - failedAtNanos) / 1_000_000);
             diskClient.awaitReplies(30);
             memoryClient.awaitReplies(10);
             assertBorrowing();
             borrowMirrorDisks();
             System.out.println(
-                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms (memory, disk): " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
 
             lab.a.reopen();
             assertThat(awaitResult(lab.a.hypervisor().replicas().reattach()).getFirst().pairRole())
@@ -180,7 +180,7 @@ class RealBorrowingTest {
                             .sync(lab.runRight(1), lab.runRight(2), prepareMigrationTarget(), (_, _) -> {}));
             assertThatThrownBy(this::borrowMirrorDisks).hasMessageContaining("already been migrated");
             awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1)));
-            System.out.printf("measured: moved %d ms%n", (System.nanoTime() - startNanos) / 1_000_000);
+            System.out.printf("measured: migration took %d ms%n", (System.nanoTime() - startNanos) / 1_000_000);
             awaitResult(
                     lab.a
                             .hypervisor()
@@ -191,7 +191,7 @@ class RealBorrowingTest {
             memoryClient.assertNoFailure();
             diskClient.assertNoFailure();
             System.out.println(
-                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms (memory, disk): " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
             assertThat(lab.b.hypervisor().replicas().runningReplicas())
                     .singleElement()
                     .satisfies(status ->

@@ -103,7 +103,7 @@ class RealComparisonTest {
         lab.start(lab.a, 1);
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             assertThat(lab.sync(lab.a, 1, lab.b, 2).getFirst().step())
-                    .as("nothing to compare with")
+                    .as("first sync, when no earlier copy exists")
                     .isEqualTo("copied the disks");
             awaitResult(lab.b.hypervisor().pairs().awaitLockstep(lab.runRight(2), lab.runRight(1)));
             diskClient.awaitReplies(10);

@@ -73,7 +73,7 @@ class RealGuestTest {
                                 lab.hypervisor()
                                         .replicas()
                                         .stop(runRight.vm(), runRight.epoch(), StopMode.SHUTDOWN)))
-                .as("killed")
+                .as("reason for killing the guest")
                 .isEmpty();
         assertThat(lab.nextEvent(TIMEOUT)).isEqualTo(poweredOffEvent(runRight));
         assertThat(lab.events).isEmpty();

@@ -50,7 +50,7 @@ class RealIpv6Test {
 
         void receive() throws IOException {
             var timestamps = replies.readLine().split(" ", -1);
-            assertThat(timestamps[0]).as("the guest's memory of its last reply").isEqualTo(lastTimestamp);
+            assertThat(timestamps[0]).as("previous timestamp according to the guest").isEqualTo(lastTimestamp);
             lastTimestamp = timestamps[1];
         }
 

@@ -150,9 +150,9 @@ class RealLocalImageStoreTest {
 
     @Test
     void imageRejectedByClusterLeavesNoFiles() throws IOException {
-        var channel = startImport(createImageFile("raw"), _ -> Optional.of("there are too many"));
+        var channel = startImport(createImageFile("raw"), _ -> Optional.of("too many images"));
 
-        assertThat(readLastLine(channel)).contains("there are too many");
+        assertThat(readLastLine(channel)).contains("too many images");
         assertThat(fileNames()).isEmpty();
     }
 

@@ -44,7 +44,7 @@ class RealLockstepSelfTestTest {
                                 PairSettings.DEFAULT.delayBounds(),
                                 PairSettings.DEFAULT.latencyBudget(),
                                 PairSettings.DEFAULT.mirrorTimeout(),
-                                Optional.of(dir.resolve("proofs"))))
+                                Optional.of(dir.resolve("results"))))
                 .build();
     }
 
@@ -94,7 +94,7 @@ class RealLockstepSelfTestTest {
         var firstRun = selfTest(settings);
         firstRun.start();
         awaitPass(firstRun);
-        System.out.printf("measured: a proof %d ms%n", (System.nanoTime() - startNanos) / 1_000_000);
+        System.out.printf("measured: self-test took %d ms%n", (System.nanoTime() - startNanos) / 1_000_000);
         // Labs beside this one come and go meanwhile; what a trial leaves stays.
         var newTaps = new ArrayList<>(Taps.devicesWithPrefix(""));
         newTaps.removeAll(initialTaps);

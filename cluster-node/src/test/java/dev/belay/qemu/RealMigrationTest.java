@@ -119,7 +119,7 @@ class RealMigrationTest {
             diskClient.awaitReplies(20);
             memoryClient.awaitReplies(20);
             System.out.println(
-                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms (memory, disk): " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
             memoryClient.assertNoFailure();
             diskClient.assertNoFailure();
             var acknowledgedWrites = diskClient.lastSequenceNumber();
@@ -246,7 +246,7 @@ class RealMigrationTest {
                                             .hypervisor()
                                             .pairs()
                                             .sync(lab.runRight(1), lab.runRight(2), address, (_, _) -> {})))
-                    .as("it is done already")
+                    .as("the transfer has already finished")
                     .isEmpty();
             assertThat(lab.qmp(lab.a, 1).status()).isEqualTo("postmigrate");
             awaitResult(lab.b.hypervisor().pairs().awaitLockstep(lab.runRight(2), lab.runRight(1)));

@@ -85,9 +85,9 @@ class RealMirrorTest {
     }
 
     private void continueWithoutMirror(int mirrorEpoch, long lostAtNanos) {
-        printElapsed("told that the mirror misses a write, from its loss", lostAtNanos);
+        printElapsed("time from mirror loss to detection", lostAtNanos);
         awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(mirrorEpoch)));
-        printElapsed("goes on alone, from its loss", lostAtNanos);
+        printElapsed("time from mirror loss until the guest resumed", lostAtNanos);
     }
 
     private static Path rootDiskFile(QemuLab server) {
@@ -141,7 +141,7 @@ class RealMirrorTest {
             diskClient.awaitReplies(20);
             assertStandalone();
 
-            assertThat(syncMirror(lab.a, 1, lab.b, 3)).as("only changes").isTrue();
+            assertThat(syncMirror(lab.a, 1, lab.b, 3)).as("incremental sync").isTrue();
             diskClient.awaitReplies(20);
             assertSameBytes();
             // Its node is not heard, which is no matter of its own.
@@ -157,9 +157,9 @@ class RealMirrorTest {
             diskClient.awaitReplies(20);
             assertStandalone();
             System.out.println(
-                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms (memory, disk): " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
 
-            assertThat(syncMirror(lab.a, 1, lab.b, 4)).as("only changes").isTrue();
+            assertThat(syncMirror(lab.a, 1, lab.b, 4)).as("incremental sync").isTrue();
             diskClient.awaitReplies(20);
             assertSameBytes();
             memoryClient.assertNoFailure();
@@ -319,7 +319,7 @@ class RealMirrorTest {
                                             .replicas()
                                             .start(lab.runRight(lastEpoch + 1), lab.spec(), DiskHistory.HAS_RUN)))
                     .hasMessageContaining("are incomplete");
-            assertThat(syncMirror(lab.a, 1, lab.b, lastEpoch + 2)).as("only changes").isFalse();
+            assertThat(syncMirror(lab.a, 1, lab.b, lastEpoch + 2)).as("incremental sync").isFalse();
             diskClient.awaitReplies(20);
             assertSameBytes();
         }
@@ -394,7 +394,7 @@ class RealMirrorTest {
             awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
             diskClient.awaitReplies(20);
             assertStandalone();
-            assertThat(syncMirror(lab.a, 1, lab.b, 3)).as("only changes").isTrue();
+            assertThat(syncMirror(lab.a, 1, lab.b, 3)).as("incremental sync").isTrue();
             diskClient.awaitReplies(10);
             assertSameBytes();
         }
@@ -422,12 +422,12 @@ class RealMirrorTest {
                 RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
                 awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(secondaryEpoch)));
                 assertThat(dirtyBytes("leg0L.e1"))
-                        .as("bytes noted in lockstep, and after it")
+                        .as("dirty bytes tracked during and after lockstep")
                         .isGreaterThanOrEqualTo(dirtyInLockstep);
                 diskClient.awaitReplies(10);
             }
             lab.useSpec(lab.spec().atLevel(ProtectionLevel.RESTART), PairPurpose.MIRROR);
-            assertThat(syncMirror(lab.a, 1, lab.b, 6)).as("only changes").isTrue();
+            assertThat(syncMirror(lab.a, 1, lab.b, 6)).as("incremental sync").isTrue();
             diskClient.awaitReplies(10);
             assertSameBytes();
         }

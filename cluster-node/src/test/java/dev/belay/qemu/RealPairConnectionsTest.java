@@ -72,7 +72,7 @@ class RealPairConnectionsTest {
                     var startNanos = System.nanoTime();
                     outbound.verifyEcho();
                     System.out.printf(
-                            "measured: first words of the guest after %d ms%n",
+                            "measured: first reply from the guest after %d ms%n",
                             (System.nanoTime() - startNanos) / 1_000_000);
                 }
                 suspendPeriodicCheckpoints();

@@ -74,7 +74,7 @@ class RealPairTest {
             throws InterruptedException {
         while (true) {
             var event = server.nextEvent(TIMEOUT);
-            System.out.println("measured: told " + event);
+            System.out.println("measured: received event " + event);
             if (filter.test(event)) {
                 return event;
             }
@@ -112,13 +112,13 @@ class RealPairTest {
             diskClient.awaitReplies(20);
             var startNanos = System.nanoTime();
             var timings = lab.sync(lab.a, 1, lab.b, 2);
-            printTiming("prepare and raise", startNanos);
-            printTiming("raise", timings);
+            printTiming("prepare and sync", startNanos);
+            printTiming("first sync", timings);
             assertThat(lab.progress).contains("DISKS 100", "MEMORY 100", "LOCKSTEP 100");
             memoryClient.awaitReplies(50);
             diskClient.awaitReplies(50);
             System.out.println(
-                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms: " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
             // The guest's memory, and the copy of it that a takeover gives back.
             Awaitility.await()
                     .atMost(TIMEOUT)
@@ -127,56 +127,56 @@ class RealPairTest {
             startNanos = System.nanoTime();
             lab.qemu(lab.a, 1).destroyForcibly();
             awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
-            printTiming("kill to PartnerLost", startNanos);
+            printTiming("primary killed -> PeerLost", startNanos);
             // Nobody picked it yet: it has taken over, and waits.
             Awaitility.await()
                     .atMost(TIMEOUT)
                     .until(() -> lab.qmp(lab.b, 2).status().equals("paused"));
-            printTiming("kill to a guest that may go on", startNanos);
+            printTiming("primary killed -> secondary ready", startNanos);
             timings = awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1)));
-            printTiming("kill to solo", startNanos);
-            printTiming("promote", timings);
+            printTiming("primary killed -> guest resumed", startNanos);
+            printTiming("takeover", timings);
             memoryClient.awaitReplies(50);
             diskClient.awaitReplies(50);
             System.out.println(
-                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms: " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
             assertStandalone(lab.b, 2);
             assertThat(lab.b.hypervisor().inspector().lockstepStatistics()).isEmpty();
 
-            printTiming("raise again", lab.sync(lab.b, 2, lab.a, 3));
+            printTiming("second sync", lab.sync(lab.b, 2, lab.a, 3));
             memoryClient.awaitReplies(30);
             diskClient.awaitReplies(30);
             System.out.println(
-                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms: " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
             startNanos = System.nanoTime();
             lab.qemu(lab.a, 3).destroyForcibly();
             awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
-            printTiming("kill of the secondary to PartnerLost", startNanos);
+            printTiming("secondary killed -> PeerLost", startNanos);
             timings = awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(3)));
-            printTiming("kill of the secondary to solo", startNanos);
-            printTiming("solo", timings);
+            printTiming("secondary killed -> guest resumed", startNanos);
+            printTiming("goSolo completed", timings);
             memoryClient.awaitReplies(30);
             diskClient.awaitReplies(30);
             System.out.println(
-                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms: " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
             assertStandalone(lab.b, 2);
 
-            printTiming("raise once more", lab.sync(lab.b, 2, lab.a, 4));
+            printTiming("third sync", lab.sync(lab.b, 2, lab.a, 4));
             memoryClient.awaitReplies(30);
             diskClient.awaitReplies(30);
             System.out.println(
-                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms: " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
             startNanos = System.nanoTime();
             PairLab.signal(lab.qemu(lab.b, 2), "STOP");
             awaitEvent(lab.b, ReplicaEvent.Hung.class);
-            printTiming("SIGSTOP of the primary to Hung", startNanos);
+            printTiming("primary paused -> Hung", startNanos);
             timings = awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(4), lab.runRight(2)));
-            printTiming("SIGSTOP of the primary to solo", startNanos);
-            printTiming("promote", timings);
+            printTiming("primary paused -> guest resumed", startNanos);
+            printTiming("takeover", timings);
             memoryClient.awaitReplies(30);
             diskClient.awaitReplies(30);
             System.out.println(
-                    "measured: longest " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
+                    "measured: max latency in ms: " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
             assertStandalone(lab.a, 4);
             awaitResult(
                     lab.b
@@ -240,12 +240,12 @@ class RealPairTest {
                         .satisfies(e ->
                                 System.out.println("measured: " + killPoint + ": " + e.getMessage()))
                         .hasMessageContaining("keeps running standalone");
-                printTiming("failed raise", startNanos);
+                printTiming("failed sync", startNanos);
                 assertStandalone(lab.a, 1);
                 diskClient.awaitReplies(10);
                 epoch++;
             }
-            System.out.println("measured: longest " + diskClient.getAndResetMaxLatencyMillis());
+            System.out.println("measured: max latency in ms: " + diskClient.getAndResetMaxLatencyMillis());
             lab.sync(lab.a, 1, lab.b, epoch);
             diskClient.awaitReplies(10);
             // A pair that somebody wants to end while nothing is wrong with it.
@@ -529,8 +529,8 @@ class RealPairTest {
             // The guest is heard again: from here on no start may go back to the overlays.
             var markerExists = lab.b.settings.disksDir().resolve("legs/web/mark.json").toFile().exists();
             System.out.println(
-                    "measured: heard again, "
-                            + (takeover.toCompletableFuture().isDone() ? "solo" : "not yet solo"));
+                    "measured: guest replies again, "
+                            + (takeover.toCompletableFuture().isDone() ? "goSolo completed" : "goSolo still running"));
             assertThat(markerExists).isFalse();
             PairLab.signal(lab.qemu(lab.b, 2), "STOP");
             acknowledgedWrites = diskClient.lastSequenceNumber();
@@ -559,8 +559,8 @@ class RealPairTest {
             Thread.sleep(3000);
             assertThat(takeover).isNotDone();
             assertThat(diskClient.replyCount()).isBetween(initialCount, initialCount + 1);
-            assertThat(niceValue(lab.qemu(lab.b, 2))).as("while its clients wait").isNegative();
-            assertThat(niceValue(storageDaemon)).as("as it waits for its disk").isNegative();
+            assertThat(niceValue(lab.qemu(lab.b, 2))).as("QEMU's priority is raised during the takeover").isNegative();
+            assertThat(niceValue(storageDaemon)).as("the storage daemon's priority is raised too").isNegative();
             PairLab.signal(storageDaemon, "CONT");
             printTiming("takeover on a disk that stalled for 3 s", awaitResult(takeover));
             diskClient.awaitReplies(10);
@@ -625,7 +625,7 @@ class RealPairTest {
                     .until(() -> lab.qmp(lab.b, 2).status(), status -> !status.equals("paused"));
             assertThat(takeover).isNotDone();
             assertThat(readOverlayMarker()).contains("OVERLAID");
-            assertThat(blockNodesThatIgnoreFlushes()).as("the guest now runs on its overlays").isEmpty();
+            assertThat(blockNodesThatIgnoreFlushes()).as("overlays must be flushed once the guest depends on them").isEmpty();
             acknowledgedWrites = diskClient.lastSequenceNumber();
             awaitResult(
                     lab.b
@@ -705,7 +705,7 @@ class RealPairTest {
                 .awaitLockstep(runRight, lab.runRight(1))
                 .toCompletableFuture()
                 .get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
-        printTiming("lockstep seen by the second", startNanos);
+        printTiming("secondary confirmed lockstep", startNanos);
         var files = ReplicaFiles.of(lab.b.settings.runDir(), runRight.vm(), runRight.epoch());
         assertThat(PairState.read(files).orElseThrow().isLockstep()).isTrue();
         assertThat(new DiskCopyFiles(lab.b.settings).isSyncing(runRight.vm(), runRight.epoch())).isFalse();
@@ -748,9 +748,9 @@ class RealPairTest {
             var startNanos = System.nanoTime();
             PairLab.signal(lab.qemu(lab.b, 2), "STOP");
             awaitEvent(lab.b, ReplicaEvent.Hung.class);
-            printTiming("SIGSTOP of the secondary to Hung", startNanos);
+            printTiming("secondary paused -> Hung", startNanos);
             var timings = awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
-            printTiming("solo beside a hanging second", timings);
+            printTiming("goSolo with a hung secondary", timings);
             memoryClient.awaitReplies(10);
             diskClient.awaitReplies(10);
             assertStandalone(lab.a, 1);

@@ -237,7 +237,7 @@ class RealPowerCutTest {
 
     private void awaitEmptyBitmaps() {
         lab.awaitWrites(primary, primaryEpoch, 100);
-        await("the bitmaps of an idle disk to empty")
+        await("bitmaps are empty once the disk is idle")
                 .atMost(Duration.ofMinutes(1))
                 .untilAsserted(() -> {
                     lab.runInGuest("killall -STOP dd");

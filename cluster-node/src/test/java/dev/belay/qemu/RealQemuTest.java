@@ -149,7 +149,7 @@ class RealQemuTest {
         var startNanos = System.nanoTime();
         qemu("web", 1).destroyForcibly();
         var event = lab.nextEvent(TIMEOUT);
-        printElapsed("kill to Ended", startNanos);
+        printElapsed("time from kill to Exited event", startNanos);
         assertThat(event)
                 .isEqualTo(
                         new ReplicaEvent.Exited(
@@ -250,7 +250,7 @@ class RealQemuTest {
         if (event instanceof ReplicaEvent.DiskFailed) {
             event = lab.nextEvent(TIMEOUT);
         }
-        printElapsed("last grant to Ended", startNanos);
+        printElapsed("time from last lease renewal to Exited event", startNanos);
         assertThat(event).hasFieldOrPropertyWithValue("cause", Cause.LEASE);
         assertThat(lab.events).noneMatch(ReplicaEvent.Exited.class::isInstance);
     }
@@ -298,7 +298,7 @@ class RealQemuTest {
         lab.reopen();
         var startNanos = System.nanoTime();
         var statuses = awaitResult(hypervisor().replicas().reattach());
-        printElapsed("adopt()", startNanos);
+        printElapsed("reattach()", startNanos);
         assertThat(statuses).hasSize(1);
         assertThat(statuses.getFirst().running()).isTrue();
         assertThat(statuses.getFirst().runRight()).isEqualTo(lab.runRight("web", 1));
@@ -533,7 +533,7 @@ class RealQemuTest {
                                         QemuLab.INCARNATION,
                                         BootClock.nanos() + QemuLab.LEASE.toNanos());
                     }
-                    printElapsed("100 × extend()", startNanos);
+                    printElapsed("100 × extendDeadline()", startNanos);
                     return System.nanoTime() - startNanos < 500_000_000;
                 });
     }

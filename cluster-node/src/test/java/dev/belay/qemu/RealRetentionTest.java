@@ -73,7 +73,7 @@ class RealRetentionTest {
                                             Optional.of(backupContext))));
 
             blockingAppender.removalLogged.get();
-            assertThat(inspector.hasRunningDiskJob(runRight.vm())).as("during retention").isTrue();
+            assertThat(inspector.hasRunningDiskJob(runRight.vm())).as("while pruning").isTrue();
             backup.close();
             assertThat(inspector.hasRunningDiskJob(runRight.vm())).as("after canceling").isTrue();
 

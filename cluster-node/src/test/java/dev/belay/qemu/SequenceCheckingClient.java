@@ -77,7 +77,7 @@ final class SequenceCheckingClient implements AutoCloseable {
     void assertNoFailure() {
         var reason = failure;
         if (reason != null) {
-            throw new AssertionError("The connection did not go on as if nothing had been: " + reason);
+            throw new AssertionError("The connection was disrupted: " + reason);
         }
     }
 

@@ -70,7 +70,7 @@ class SpecCheckCacheTest {
     void deletedOrReplacedFileInvalidatesEntry() throws IOException {
         advanceClockAndQuery(Duration.ZERO);
         Files.delete(image);
-        problems = List.of("It is gone.");
+        problems = List.of("The image is missing.");
         assertThat(advanceClockAndQuery(Duration.ofSeconds(1))).isEqualTo(2);
         Files.move(
                 Files.writeString(directory.resolve("new"), "new"),
@@ -84,7 +84,7 @@ class SpecCheckCacheTest {
     void cachedFailureExpiresSoonerThanCachedSuccess() {
         advanceClockAndQuery(Duration.ZERO);
         assertThat(advanceClockAndQuery(Duration.ofMinutes(4))).isEqualTo(1);
-        problems = List.of("Its base is gone.");
+        problems = List.of("The backing image is missing.");
         assertThat(advanceClockAndQuery(Duration.ofMinutes(1))).isEqualTo(2);
         assertThat(advanceClockAndQuery(Duration.ofSeconds(30))).isEqualTo(3);
     }

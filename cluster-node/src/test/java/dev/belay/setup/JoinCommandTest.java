@@ -94,12 +94,12 @@ class JoinCommandTest {
     void joinIsIdempotentForSameTokenAndName() throws IOException {
         var token = issueToken();
         var firstConfig = writeConfig("first");
-        var retryConfig = writeConfig("again");
+        var retryConfig = writeConfig("retry");
         assertThat(join(firstConfig, token, "--name", "bravo", "--address", "10.0.0.12")).isZero();
 
         assertThat(join(retryConfig, token, "--name", "bravo", "--address", "10.0.0.12")).isZero();
 
-        assertThat(Files.readString(directory.resolve("again/cluster.json")))
+        assertThat(Files.readString(directory.resolve("retry/cluster.json")))
                 .isEqualTo(Files.readString(directory.resolve("first/cluster.json")));
     }
 
@@ -205,7 +205,7 @@ class JoinCommandTest {
     /** Whatever this machine's kernel could do. */
     @Test
     void disablesEncryptionForIpv6OrOnRequest() throws IOException {
-        var ipv6Config = writeConfig("sixth");
+        var ipv6Config = writeConfig("ipv6");
         var unencryptedConfig = writeConfig("plain");
 
         assertThat(
@@ -213,7 +213,7 @@ class JoinCommandTest {
                                 new InitCommand(_ -> true),
                                 ipv6Config,
                                 "--name",
-                                "sixth",
+                                "ipv6",
                                 "--address",
                                 "2001:db8::16"))
                 .isZero();
@@ -228,7 +228,7 @@ class JoinCommandTest {
                                 "10.0.0.14"))
                 .isZero();
 
-        for (var node : new String[] {"sixth", "plain"}) {
+        for (var node : new String[] {"ipv6", "plain"}) {
             assertThat(TunnelPlan.read(directory.resolve(node + "/tunnel/peers")))
                     .isEqualTo(TunnelPlan.NONE);
         }

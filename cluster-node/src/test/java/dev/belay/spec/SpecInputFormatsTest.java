@@ -64,17 +64,17 @@ class SpecInputFormatsTest {
 
     static Stream<FileVariant> fileVariants() {
         return Stream.of(
-                new FileVariant("as it is", text -> text, UTF_8),
-                new FileVariant("mark", text -> "\uFEFF" + text, UTF_8),
-                new FileVariant("UTF-16 with mark", text -> "\uFEFF" + text, UTF_16LE),
-                new FileVariant("UTF-16, other way round", text -> "\uFEFF" + text, UTF_16BE),
-                new FileVariant("UTF-16 without mark", text -> text, UTF_16LE),
-                new FileVariant("UTF-16 without, other way round", text -> text, UTF_16BE),
-                new FileVariant("Windows", text -> text.replace("\n", "\r\n"), UTF_8),
-                new FileVariant("old Mac", text -> text.replace('\n', '\r'), UTF_8),
+                new FileVariant("UTF-8", text -> text, UTF_8),
+                new FileVariant("UTF-8 with BOM", text -> "\uFEFF" + text, UTF_8),
+                new FileVariant("UTF-16LE with BOM", text -> "\uFEFF" + text, UTF_16LE),
+                new FileVariant("UTF-16BE with BOM", text -> "\uFEFF" + text, UTF_16BE),
+                new FileVariant("UTF-16LE without BOM", text -> text, UTF_16LE),
+                new FileVariant("UTF-16BE without BOM", text -> text, UTF_16BE),
+                new FileVariant("CRLF line endings", text -> text.replace("\n", "\r\n"), UTF_8),
+                new FileVariant("CR line endings", text -> text.replace('\n', '\r'), UTF_8),
                 new FileVariant("empty lines", text -> "\n\n" + text.replace("\n", "\n\n"), UTF_8),
-                new FileVariant("no last line end", String::stripTrailing, UTF_8),
-                new FileVariant("blanks at the ends", text -> text.replace("\n", "  \n"), UTF_8));
+                new FileVariant("no final newline", String::stripTrailing, UTF_8),
+                new FileVariant("trailing spaces", text -> text.replace("\n", "  \n"), UTF_8));
     }
 
     @ParameterizedTest

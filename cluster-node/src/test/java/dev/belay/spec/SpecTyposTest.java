@@ -26,7 +26,7 @@ class SpecTyposTest {
                     errors.stream()
                             .map(error -> error.field() + ": " + error.reason())
                             .collect(Collectors.joining("\n"));
-            case Parsed _, SpecParser.ParsedList _ -> "nothing";
+            case Parsed _, SpecParser.ParsedList _ -> "no error";
         };
     }
 

@@ -95,6 +95,6 @@ class TunnelFirewallTest {
         restartedFirewall.openPorts();
         assertThat(restartedFirewall.arePortsClosed()).isFalse();
         restartedFirewall.openPorts();
-        assertThat(submittedRules).as("one to close, a vain one, and one to open").hasSize(3);
+        assertThat(submittedRules).as("close, failed open, successful open").hasSize(3);
     }
 }

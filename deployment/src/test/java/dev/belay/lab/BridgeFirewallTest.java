@@ -13,7 +13,7 @@ class BridgeFirewallTest {
 
     @Test
     void insertsAcceptRuleBeforeAllOtherRules() {
-        assumeTrue(Shell.isInstalled("iptables"), "nobody filters with iptables here");
+        assumeTrue(Shell.isInstalled("iptables"), "iptables is not installed");
         BridgeFirewall.addAcceptRule(BRIDGE);
         try {
             assertThat(rules().lines().filter(rule -> rule.startsWith("-A")).findFirst())

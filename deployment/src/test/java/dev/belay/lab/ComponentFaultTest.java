@@ -49,7 +49,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
             assertThatThrownBy(() -> Files.createFile(lab.disksDirectory("alpha").resolve("new")))
                     .isInstanceOf(IOException.class);
             // The node's own data are on another disk.
-            Files.writeString(lab.dataDirectory("alpha").resolve("journal"), "goes on");
+            Files.writeString(lab.dataDirectory("alpha").resolve("journal"), "still writable");
             awaitAllReady(lab);
             assertThat(lab.status().nodes().getFirst().faults()).containsExactly(fault);
             assertThatThrownBy(() -> lab.fail("alpha", ComponentFault.DISK_FULL))

@@ -54,7 +54,7 @@ abstract class FakeNodeLabFixture {
 
     /** Leaves a process of alpha that waits for its disk, which hangs. */
     void blockProcessOnDisk(Lab lab) {
-        var file = lab.disksDirectory("alpha").resolve("waited-for").toString();
+        var file = lab.disksDirectory("alpha").resolve("blocked-write").toString();
         Shell.startDetached(
                 home.resolve("guest.log"),
                 Map.of(),
@@ -83,7 +83,7 @@ abstract class FakeNodeLabFixture {
     static void awaitCondition(BooleanSupplier condition) {
         var deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime()).as("in time").isLessThan(deadline);
+            assertThat(System.nanoTime()).as("condition is met before the deadline").isLessThan(deadline);
             Shell.sleep(50);
         }
     }

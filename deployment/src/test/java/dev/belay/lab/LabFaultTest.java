@@ -178,8 +178,8 @@ class LabFaultTest extends FakeNodeLabFixture {
             // Twice is as good as once; the API and the neighbours are not concerned.
             lab.cut("alpha", Direction.BOTH);
             awaitAllReady(lab);
-            send(lab, "bravo", "witness", "neighbour");
-            awaitCondition(() -> hasReceived(lab, "witness", "neighbour"));
+            send(lab, "bravo", "witness", "unaffected");
+            awaitCondition(() -> hasReceived(lab, "witness", "unaffected"));
 
             lab.heal("alpha");
             assertDelivery(lab, "5", true, true);

@@ -44,13 +44,13 @@ class AccessStateMachineTest {
 
     private void addUserAda() {
         assertThat(submit(new AccessInput.AddUser("ada", WEB_OPERATOR, hash("invitation")))).isEmpty();
-        assertThat(choosePassword("invitation", "desk")).isEmpty();
+        assertThat(choosePassword("invitation", "laptop")).isEmpty();
     }
 
     private Optional<Reason> choosePassword(String invitation, String token) {
         return submit(
                 new AccessInput.ChoosePassword(
-                        hash(invitation), hash("password"), "desk", hash(token)));
+                        hash(invitation), hash("password"), "laptop", hash(token)));
     }
 
     private Optional<Reason> logIn(String password, String token) {
@@ -63,10 +63,10 @@ class AccessStateMachineTest {
         addUserAda();
 
         assertThat(accounts.requiresAuthentication()).isTrue();
-        assertThat(accounts.authenticate(hash("desk"), now))
+        assertThat(accounts.authenticate(hash("laptop"), now))
                 .hasValueSatisfying(ada -> {
                     assertThat(ada.permissions()).isEqualTo(WEB_OPERATOR);
-                    assertThat(ada.authMethod()).isEqualTo("login desk");
+                    assertThat(ada.authMethod()).isEqualTo("login laptop");
                 });
         assertThat(choosePassword("invitation", "thief")).hasValue(Reason.CONFLICT);
         assertThat(authenticatedName("thief")).isEmpty();
@@ -76,12 +76,12 @@ class AccessStateMachineTest {
     void invitationExpiresAndCanBeReissued() {
         submit(new AccessInput.AddUser("ada", VIEWER, hash("old")));
         now = now.plus(AccessStateMachine.INVITATION_LIFETIME);
-        assertThat(choosePassword("old", "desk")).hasValue(Reason.CONFLICT);
+        assertThat(choosePassword("old", "laptop")).hasValue(Reason.CONFLICT);
 
         assertThat(submit(new AccessInput.AddUser("ada", WEB_OPERATOR, hash("new")))).isEmpty();
 
-        assertThat(choosePassword("old", "desk")).hasValue(Reason.CONFLICT);
-        assertThat(choosePassword("new", "desk")).isEmpty();
+        assertThat(choosePassword("old", "laptop")).hasValue(Reason.CONFLICT);
+        assertThat(choosePassword("new", "laptop")).isEmpty();
         assertThat(accounts.users()).hasSize(1);
         assertThat(submit(new AccessInput.AddUser("ada", WEB_OPERATOR, hash("again"))))
                 .hasValue(Reason.EXISTS);
@@ -91,14 +91,14 @@ class AccessStateMachineTest {
     void loginEndsOnExpiryLogoutOrUserRemoval() {
         addUserAda();
         assertThat(logIn("password", "phone")).isEmpty();
-        assertThat(logIn("password of before", "thief")).hasValue(Reason.CONFLICT);
+        assertThat(logIn("old password", "thief")).hasValue(Reason.CONFLICT);
 
         submit(new AccessInput.LogOut(hash("phone")));
         assertThat(authenticatedName("phone")).isEmpty();
-        assertThat(authenticatedName("desk")).hasValue("ada");
+        assertThat(authenticatedName("laptop")).hasValue("ada");
 
         now = now.plus(AccessStateMachine.LOGIN_LIFETIME);
-        assertThat(authenticatedName("desk")).isEmpty();
+        assertThat(authenticatedName("laptop")).isEmpty();
 
         logIn("password", "phone");
         assertThat(submit(new AccessInput.RemoveUser("ada"))).isEmpty();
@@ -125,7 +125,7 @@ class AccessStateMachineTest {
         }
 
         assertThat(accounts.users().getFirst().logins()).hasSize(11);
-        assertThat(authenticatedName("desk")).hasValue("ada");
+        assertThat(authenticatedName("laptop")).hasValue("ada");
         assertThat(authenticatedName("login19")).isEmpty();
         assertThat(authenticatedName("login20")).hasValue("ada");
     }
@@ -139,7 +139,7 @@ class AccessStateMachineTest {
         }
 
         assertThat(accounts.users().getFirst().logins()).hasSize(20);
-        assertThat(authenticatedName("desk")).isEmpty();
+        assertThat(authenticatedName("laptop")).isEmpty();
         assertThat(authenticatedName("login29")).hasValue("ada");
     }
 
@@ -170,7 +170,7 @@ class AccessStateMachineTest {
     @ParameterizedTest
     @ValueSource(strings = {"root", "token-file", "somebody", "", "Ada", "a b", "../x"})
     void rejectsReservedAndMalformedUserNames(String name) {
-        assertThat(submit(new AccessInput.AddUser(name, VIEWER, hash("word"))))
+        assertThat(submit(new AccessInput.AddUser(name, VIEWER, hash("invitation"))))
                 .hasValue(Reason.UNSUPPORTED);
     }
 
@@ -179,7 +179,7 @@ class AccessStateMachineTest {
     void rejectsAdminLimitedToSomeVms() {
         var limited = new Permissions(Role.ADMIN, List.of("web*"));
 
-        assertThat(submit(new AccessInput.AddUser("ada", limited, hash("word"))))
+        assertThat(submit(new AccessInput.AddUser("ada", limited, hash("invitation"))))
                 .hasValue(Reason.UNSUPPORTED);
     }
 

@@ -51,7 +51,7 @@ class AlertTrackerTest {
                 urgency,
                 since,
                 id + " is lost",
-                "It does not answer.",
+                "The server is not responding.",
                 "Repair it.",
                 List.of(),
                 List.of(new VmName("web")));

@@ -33,7 +33,7 @@ class ClusterStateMachineTest {
             for (var event : events) {
                 state = ClusterStateMachine.apply(state, event);
             }
-            assertThat(ClusterStateMachine.pendingActions(state)).as("asked for again").isEqualTo(actions);
+            assertThat(ClusterStateMachine.pendingActions(state)).as("pending actions").isEqualTo(actions);
         }
         return decision;
     }
@@ -73,7 +73,7 @@ class ClusterStateMachineTest {
     @ParameterizedTest
     @ValueSource(strings = {"PT0S", "PT-1S", "PT24H0.001S", "P365D"})
     void rejectsDisarmDurationOutOfRange(String duration) {
-        assertThat(submit(new ClusterInput.Disarm(Duration.parse(duration), "ada", "why")))
+        assertThat(submit(new ClusterInput.Disarm(Duration.parse(duration), "ada", "maintenance")))
                 .isInstanceOf(Rejected.class);
         assertThat(state).isEqualTo(ClusterState.INITIAL);
     }
@@ -81,12 +81,12 @@ class ClusterStateMachineTest {
     @ParameterizedTest
     @ValueSource(strings = {"PT1S", "PT24H"})
     void acceptsDisarmDurationFromOneSecondToOneDay(String duration) {
-        assertThat(submit(new ClusterInput.Disarm(Duration.parse(duration), "ada", "why")))
+        assertThat(submit(new ClusterInput.Disarm(Duration.parse(duration), "ada", "maintenance")))
                 .isInstanceOf(Accepted.class);
     }
 
     /** A process that takes over looks at its own clock, which may have jumped either way. */
-    @ParameterizedTest(name = "its clock shows {0} after the disarming: {1} left")
+    @ParameterizedTest(name = "{0} after disarming: {1} remaining")
     @CsvSource({
         "PT0S, PT30M",
         "PT10M, PT20M",

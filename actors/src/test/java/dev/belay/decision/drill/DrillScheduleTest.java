@@ -27,14 +27,14 @@ class DrillScheduleTest {
                 .map(ObservedNode::name)
                 .flatMap(node ->
                         DrillSchedule.serverToIsolate(PLAN, cluster, isUpdating, node, NOW).stream()
-                                .map(server -> node + " cuts off " + server))
+                                .map(server -> node + " isolates " + server))
                 .toList();
     }
 
     @Test
     void drillIsStartedBySingleNodeOtherThanTarget() {
         assertThat(startedDrills(new ObservedClusterBuilder().build(), false))
-                .containsExactly("%s cuts off %s".formatted(BETA, ALPHA));
+                .containsExactly("%s isolates %s".formatted(BETA, ALPHA));
     }
 
     @Test
@@ -45,6 +45,6 @@ class DrillScheduleTest {
 
         assertThat(startedDrills(betaFenced.build(), false)).isEmpty();
         assertThat(startedDrills(disarmed.build(), false)).isEmpty();
-        assertThat(startedDrills(new ObservedClusterBuilder().build(), true)).as("an update").isEmpty();
+        assertThat(startedDrills(new ObservedClusterBuilder().build(), true)).as("during an update").isEmpty();
     }
 }

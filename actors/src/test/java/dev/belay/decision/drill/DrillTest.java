@@ -92,7 +92,7 @@ class DrillTest {
         var cluster = new ObservedClusterBuilder().withVms(waitingVm, LOCKSTEP_VM_AFTER_TAKEOVER).withFencedServer(ALPHA);
 
         var drill = startDrill().update(cluster.build(), false, false);
-        assertThat(drill.vmResults().getLast().measurement()).as("it may come yet").isEmpty();
+        assertThat(drill.vmResults().getLast().measurement()).as("the VM may still start").isEmpty();
         drill = drill.update(cluster.build(), true, true);
 
         assertThat(drill.isAsForecast()).isFalse();

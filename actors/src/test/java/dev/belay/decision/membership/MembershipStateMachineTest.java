@@ -95,17 +95,17 @@ class MembershipStateMachineTest {
     @Test
     void tokenAdmitsOneMachineAndAllowsRetries() {
         createCluster();
-        invite("one");
-        assertThat(requestJoin("one", "bravo", "10.0.0.2")).isEmpty();
+        invite("token");
+        assertThat(requestJoin("token", "bravo", "10.0.0.2")).isEmpty();
         var membersAfterJoin = members;
 
-        assertThat(requestJoin("one", "bravo", "10.0.0.2")).isEmpty();
+        assertThat(requestJoin("token", "bravo", "10.0.0.2")).isEmpty();
         assertThat(members).isEqualTo(membersAfterJoin);
-        assertThat(requestJoin("one", "charlie", "10.0.0.3")).get().asString().contains("used by bravo");
-        assertThat(requestJoin("one", "bravo", "10.0.0.3")).get().asString().contains("another machine");
+        assertThat(requestJoin("token", "charlie", "10.0.0.3")).get().asString().contains("used by bravo");
+        assertThat(requestJoin("token", "bravo", "10.0.0.3")).get().asString().contains("another machine");
 
         now = START.plus(Duration.ofMinutes(61));
-        assertThat(requestJoin("one", "bravo", "10.0.0.2")).get().asString().contains("used by bravo");
+        assertThat(requestJoin("token", "bravo", "10.0.0.2")).get().asString().contains("used by bravo");
     }
 
     @Test
@@ -137,7 +137,7 @@ class MembershipStateMachineTest {
 
     @Test
     void rejectsInvitationBeforeClusterIsCreated() {
-        assertThat(submit(new MembershipInput.Invite("one")))
+        assertThat(submit(new MembershipInput.Invite("token")))
                 .get()
                 .asString()
                 .contains("in a moment");

@@ -331,7 +331,7 @@ class ReplicaCommandHandlingTest {
         void ignoresInputsAboutAnotherPeer() {
             var syncing = runningAs(new Syncing(BETA_REPLICA, true));
             assertIgnored(syncing, new ReplicaInput.SyncCompleted(ALPHA_REPLICA, OLDER_PEER, List.of()));
-            assertIgnored(syncing, new ReplicaInput.SyncFailed(ALPHA_REPLICA, OLDER_PEER, "why", true));
+            assertIgnored(syncing, new ReplicaInput.SyncFailed(ALPHA_REPLICA, OLDER_PEER, "test failure", true));
             assertIgnored(syncing, new ReplicaInput.SyncProgressed(ALPHA_REPLICA, OLDER_PEER, SyncStage.DISKS, 50));
             assertCommands(
                     syncing,
@@ -350,7 +350,7 @@ class ReplicaCommandHandlingTest {
         @Test
         void repeatsMostRecentPairProblem() {
             var firstProblem = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "silent");
-            var lastProblem = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "QEMU says so");
+            var lastProblem = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "reported by QEMU");
             var state =
                     decide(runningAs(new Primary(BETA_REPLICA)), new ReplicaInput.ProblemDetected(ALPHA_REPLICA, firstProblem))
                             .state();

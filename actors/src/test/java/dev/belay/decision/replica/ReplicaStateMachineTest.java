@@ -109,7 +109,7 @@ class ReplicaStateMachineTest {
         var starting = applyInputs(stateOf(E6, new Absent()), start(ALPHA_REPLICA)).state();
         var failed = applyInputs(starting, new ReplicaInput.StartFailed(ALPHA_REPLICA, "no image", false, true));
         assertThat(failed.commands()).containsExactly(new Terminate(ALPHA_REPLICA, true));
-        var stuck = applyInputs(failed.state(), new ReplicaInput.StopFailed(ALPHA_REPLICA, "hangs"));
+        var stuck = applyInputs(failed.state(), new ReplicaInput.StopFailed(ALPHA_REPLICA, "process is stuck"));
         assertThat(stuck.commands()).isEmpty();
         var retried = applyInputs(stuck.state(), start(ALPHA_REPLICA));
         assertThat(retried.commands()).containsExactly(new Terminate(ALPHA_REPLICA, true));
@@ -167,7 +167,7 @@ class ReplicaStateMachineTest {
                 applyInputs(
                         stateOf(E7, new Running(ALPHA_REPLICA, "pid 1", Optional.empty())),
                         new ReplicaInput.CommandReceived(new VmAction.StopReplica(ALPHA_REPLICA, false)),
-                        new ReplicaInput.StopFailed(ALPHA_REPLICA, "hangs"));
+                        new ReplicaInput.StopFailed(ALPHA_REPLICA, "process is stuck"));
         assertThat(stuck.commands()).isEmpty();
         assertThat(
                         applyInputs(
@@ -364,7 +364,7 @@ class ReplicaStateMachineTest {
                             new ReplicaInput.CommandReceived(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)));
             assertThat(transition.commands())
                     .containsExactly(new ReplicaCommand.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
-            transition = applyInputs(transition.state(), new ReplicaInput.GoSoloFailed(ALPHA_REPLICA, BETA_REPLICA, "no answer"));
+            transition = applyInputs(transition.state(), new ReplicaInput.GoSoloFailed(ALPHA_REPLICA, BETA_REPLICA, "no response"));
         }
         assertThat(
                         applyInputs(
@@ -458,7 +458,7 @@ class ReplicaStateMachineTest {
             for (boolean flag : List.of(true, false)) {
                 inputs.add(new ReplicaInput.CommandReceived(new VmAction.StopReplica(runRight, flag)));
                 inputs.add(new ReplicaInput.Discovered(runRight, flag, "found"));
-                inputs.add(new ReplicaInput.StartFailed(runRight, "why", flag, !flag));
+                inputs.add(new ReplicaInput.StartFailed(runRight, "test failure", flag, !flag));
             }
             for (var peer : List.of(REMOTE_PRIMARY, BETA_REPLICA)) {
                 inputs.add(
@@ -473,14 +473,14 @@ class ReplicaStateMachineTest {
                                 new VmAction.StartSync(runRight, peer, PAIR_ADDRESS)));
                 inputs.add(new ReplicaInput.SyncProgressed(runRight, peer, SyncStage.DISKS, 50));
                 inputs.add(new ReplicaInput.SyncCompleted(runRight, peer, List.of()));
-                inputs.add(new ReplicaInput.SyncFailed(runRight, peer, "why", true));
-                inputs.add(new ReplicaInput.SyncFailed(runRight, peer, "why", false));
+                inputs.add(new ReplicaInput.SyncFailed(runRight, peer, "test failure", true));
+                inputs.add(new ReplicaInput.SyncFailed(runRight, peer, "test failure", false));
                 inputs.add(new ReplicaInput.CommandReceived(new VmAction.GoSolo(runRight, peer)));
                 inputs.add(new ReplicaInput.CommandReceived(new VmAction.BorrowDisks(runRight, peer)));
                 inputs.add(
                         new ReplicaInput.CommandReceived(new VmAction.ForceCheckpoint(runRight, peer, true)));
                 inputs.add(new ReplicaInput.WentSolo(runRight, peer, List.of()));
-                inputs.add(new ReplicaInput.GoSoloFailed(runRight, peer, "why"));
+                inputs.add(new ReplicaInput.GoSoloFailed(runRight, peer, "test failure"));
                 inputs.add(
                         new ReplicaInput.ProblemDetected(
                                 runRight, new VmInput.PeerLost(runRight, peer, "silent")));
@@ -492,7 +492,7 @@ class ReplicaStateMachineTest {
             inputs.add(new ReplicaInput.Started(runRight, 5, "pid 1"));
             inputs.add(new ReplicaInput.StartedAndExited(runRight, "exit 1"));
             inputs.add(new ReplicaInput.StopCompleted(runRight));
-            inputs.add(new ReplicaInput.StopFailed(runRight, "hangs"));
+            inputs.add(new ReplicaInput.StopFailed(runRight, "process is stuck"));
             for (var cause : Cause.values()) {
                 inputs.add(new ReplicaInput.Exited(runRight, cause, "gone"));
             }
@@ -506,7 +506,7 @@ class ReplicaStateMachineTest {
     void invariantsHoldForEveryStateAndInput(ReplicaState state) {
         for (boolean hasLease : List.of(true, false)) {
             for (boolean isRunning : List.of(true, false)) {
-                var context = new ReplicaContext(hasLease, isRunning, Optional.of("it panics"));
+                var context = new ReplicaContext(hasLease, isRunning, Optional.of("kernel panic"));
                 for (var input : inputs()) {
                     ServerSideInvariants.check(state, context, input, ReplicaStateMachine.decide(state, context, input));
                 }

@@ -15,7 +15,7 @@ class ComponentStateMachineTest {
     private ComponentStateMachine stateMachine = ComponentStateMachine.INITIAL;
 
     private static Component component(Kind kind, Health health) {
-        return new Component(kind, "it", health, health == Health.HEALTHY ? "" : "why");
+        return new Component(kind, "component", health, health == Health.HEALTHY ? "" : "test failure");
     }
 
     private void submitReadings(Kind kind, Health health, int polls) {
@@ -98,7 +98,7 @@ class ComponentStateMachineTest {
         for (int failure = 0; failure < 20; failure++) {
             submitReadings(Kind.UPLINK, Health.FAILED, 1);
             submitReadings(Kind.UPLINK, Health.HEALTHY, RECOVERY_POLLS << ComponentStateMachine.MAX_DOUBLINGS);
-            assertThat(reportedHealth()).as("no wait is longer").isEqualTo(Health.HEALTHY);
+            assertThat(reportedHealth()).as("recovered within the maximum delay").isEqualTo(Health.HEALTHY);
         }
         submitReadings(Kind.UPLINK, Health.HEALTHY, RECOVERY_POLLS << ComponentStateMachine.MAX_DOUBLINGS);
         submitReadings(Kind.UPLINK, Health.FAILED, 1);
@@ -150,7 +150,7 @@ class ComponentStateMachineTest {
 
     @Test
     void reportsLowSpaceWarningForHealthyDisk() {
-        for (var reason : List.of("", "less than a tenth of it is free", "")) {
+        for (var reason : List.of("", "less than 10% free", "")) {
             stateMachine = stateMachine.onReadings(List.of(new Component(Kind.DISK, "/srv", Health.HEALTHY, reason)));
 
             assertThat(stateMachine.reportedComponents()).extracting(Component::reason).containsExactly(reason);

@@ -262,7 +262,7 @@ class IncarnationStateMachineTest {
 
         var signedOff = decide(finalCleanup.state(), new IncarnationInput.CleanupCompleted());
         assertThat(signedOff.commands())
-                .as("it is on the disk that all has ended before that is said")
+                .as("the cleanup is persisted before the sign-off")
                 .containsExactly(new Persist(I2, true), new IncarnationCommand.SignOff(I2));
     }
 

@@ -75,7 +75,7 @@ class ServerDampingTest {
                     new ServerInput.LeaseExpired(
                             incarnation(),
                             ServerAction.AwaitLeaseExpiry.FENCED,
-                            "waited",
+                            "lease expired",
                             Optional.empty()));
             submit(ServerStateMachineTest.join("boot-" + round, incarnation(), true));
         }
@@ -190,7 +190,7 @@ class ServerDampingTest {
 
             assertThat(failures()).isEqualTo(QUARANTINED);
             assertThat(actions)
-                    .as("counted from when it is up again")
+                    .as("the cooldown starts when the server rejoins")
                     .contains(new ServerAction.ScheduleCoolDown(incarnation()));
         }
 
@@ -214,7 +214,7 @@ class ServerDampingTest {
 
             assertThat(failures().quarantined()).isTrue();
             assertThat(actions)
-                    .as("counted from when it was heard again")
+                    .as("the cooldown starts when the server responds")
                     .containsExactly(new ServerAction.ScheduleCoolDown(I2));
             submit(new ServerInput.CooledDown(I2));
             assertThat(failures().quarantined()).isFalse();

@@ -20,7 +20,7 @@ public final class ServerDecisionInvariants {
                 case ServerEvent.ServerAdmitted(_, var server) -> {
                     assertThat(server.incarnation()).isEqualTo(currentIncarnation.next());
                     assertThat(currentIncarnation.equals(Incarnation.NONE) || hasFencingProof)
-                            .as("%s is succeeded unproved", currentIncarnation)
+                            .as("%s is replaced without a fencing proof", currentIncarnation)
                             .isTrue();
                     assertThat(input)
                             .isInstanceOfSatisfying(
@@ -32,7 +32,7 @@ public final class ServerDecisionInvariants {
                 }
                 case ServerEvent.FencingProved(_, var incarnation, _) -> {
                     assertThat(incarnation).isEqualTo(currentIncarnation);
-                    assertThat(isFencingProof(input, currentIncarnation)).as("%s proves %s", input, currentIncarnation).isTrue();
+                    assertThat(isFencingProof(input, currentIncarnation)).as("%s is a fencing proof for %s", input, currentIncarnation).isTrue();
                     hasFencingProof = true;
                 }
                 case ServerEvent.FencingProofVoided(_, var incarnation, _) -> {
@@ -62,7 +62,7 @@ public final class ServerDecisionInvariants {
                             ServerInput.Join.class,
                             join -> {
                                 assertThat(admittedServer.admits(join.bootId(), join.terms()))
-                                        .as("%s is for %s", admittedServer, join)
+                                        .as("admission %s matches request %s", admittedServer, join)
                                         .isTrue();
                                 assertThat(admittedServer.admits("boot-other", join.terms())).isFalse();
                             });

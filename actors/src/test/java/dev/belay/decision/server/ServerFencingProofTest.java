@@ -43,7 +43,7 @@ class ServerFencingProofTest {
     private static final ServerInput OPERATOR_CONFIRMED_OFF = new ServerInput.ConfirmOff(I2, false);
 
     private static Fenced fencedBy(FencingProof.Kind kind) {
-        return new Fenced(SERVER, new FencingProof(kind, "why", AT), FailureHistory.NONE);
+        return new Fenced(SERVER, new FencingProof(kind, "test proof", AT), FailureHistory.NONE);
     }
 
     private static Decision<ServerEvent, ServerAction> decide(
@@ -85,7 +85,7 @@ class ServerFencingProofTest {
 
         @Test
         void ignoresFailedOrStaleFenceAgentResult() {
-            assertThat(decide(FENCED, new ServerInput.FenceAgentFinished(I2, false, "no answer")))
+            assertThat(decide(FENCED, new ServerInput.FenceAgentFinished(I2, false, "no response")))
                     .isInstanceOf(Ignored.class);
             assertThat(decide(FENCED, new ServerInput.FenceAgentFinished(I1, true, "off")))
                     .isInstanceOf(Ignored.class);
@@ -123,7 +123,7 @@ class ServerFencingProofTest {
         var failed =
                 applyServerEvents(
                         FENCING,
-                        decideAccepted(FENCING, new ServerInput.FenceAgentFinished(I2, false, "no")).events());
+                        decideAccepted(FENCING, new ServerInput.FenceAgentFinished(I2, false, "agent error")).events());
 
         assertThat(decide(failed, AGENT_CONFIRMED_OFF)).isInstanceOf(Ignored.class);
         assertThat(decideAccepted(FENCING, AGENT_CONFIRMED_OFF).events())
@@ -143,7 +143,7 @@ class ServerFencingProofTest {
                 .extracting(event -> ((ServerEvent.FencingProved) event).proof().kind())
                 .isEqualTo(kind);
         assertThat(decision.actions())
-                .as("its VMs wait for it")
+                .as("the server's VMs are waiting for the proof")
                 .filteredOn(ServerAction.NotifyVm.class::isInstance)
                 .singleElement()
                 .extracting(action -> ((ServerAction.NotifyVm) action).notification())

@@ -286,7 +286,7 @@ class ServerLivenessTest {
         assertThat(timeline.verdictAt(62_000)).isEqualTo(Verdict.Wait.class);
         timeline.probeRepeatedly(62_100, 75_100, ConnectResult.ANSWERED, ConnectResult.SILENT)
                 .probe(75_100, ConnectResult.SILENT, ConnectResult.SILENT);
-        assertThat(timeline.verdictAt(77_600)).as("one slow answer is no loss").isEqualTo(Verdict.Wait.class);
+        assertThat(timeline.verdictAt(77_600)).as("one slow reply does not mean the server is lost").isEqualTo(Verdict.Wait.class);
         assertThat(timeline.verdictAt(77_601)).isEqualTo(Verdict.Lost.class);
     }
 

@@ -132,10 +132,10 @@ public class ServerStateMachineTest {
                     .containsExactly(AWAIT_LEASE_EXPIRY, new ServerAction.RequestCleanup(ALPHA, I2, true));
             assertThat(stateWithVoidedProof).isInstanceOf(Fencing.class);
             assertThat(ServerStateMachine.pendingActions(stateWithVoidedProof))
-                    .as("not called again")
+                    .as("the fence agent is not called again")
                     .containsExactly(AWAIT_LEASE_EXPIRY);
             assertThat(decide(stateWithVoidedProof, new ServerInput.QueryIncarnationStatus(WEB, I2)))
-                    .as("what a VM hears that has not started elsewhere yet")
+                    .as("reply to a VM that has not restarted elsewhere yet")
                     .isEqualTo(
                             accepted(
                                     List.of(),
@@ -158,7 +158,7 @@ public class ServerStateMachineTest {
                                     new ServerInput.LeaseExpired(
                                             I2,
                                             ServerAction.AwaitLeaseExpiry.FENCED,
-                                            "waited",
+                                            "lease expired",
                                             Optional.empty()));
             assertThat(Samples.applyServerEvents(stateWithVoidedProof, decision.events())).isInstanceOf(Fenced.class);
         }
@@ -425,7 +425,7 @@ public class ServerStateMachineTest {
     class WhenFencing {
         @Test
         void leaseExpiryIsFencingProof() {
-            var proof = new FencingProof(FencingProof.Kind.LEASE, "waited", AT);
+            var proof = new FencingProof(FencingProof.Kind.LEASE, "lease expired", AT);
 
             assertThat(
                             decide(
@@ -433,7 +433,7 @@ public class ServerStateMachineTest {
                                     new ServerInput.LeaseExpired(
                                             I2,
                                             ServerAction.AwaitLeaseExpiry.FENCED,
-                                            "waited",
+                                            "lease expired",
                                             Optional.empty())))
                     .isEqualTo(
                             accepted(
@@ -449,7 +449,7 @@ public class ServerStateMachineTest {
                                     new ServerInput.LeaseExpired(
                                             I1,
                                             ServerAction.AwaitLeaseExpiry.FENCED,
-                                            "waited",
+                                            "lease expired",
                                             Optional.empty())))
                     .isInstanceOf(Ignored.class);
             assertThat(decide(FENCING, new ServerInput.FenceAgentFinished(I1, true, "off")))
@@ -458,10 +458,10 @@ public class ServerStateMachineTest {
 
         @Test
         void fenceAgentFailureDoesNotProveFencing() {
-            assertThat(decide(FENCING, new ServerInput.FenceAgentFinished(I2, false, "no answer")))
+            assertThat(decide(FENCING, new ServerInput.FenceAgentFinished(I2, false, "no response")))
                     .isEqualTo(
                             accepted(
-                                    List.of(new ServerEvent.FenceAgentFailed(AT, "no answer")),
+                                    List.of(new ServerEvent.FenceAgentFailed(AT, "no response")),
                                     List.of()));
         }
 
@@ -532,7 +532,7 @@ public class ServerStateMachineTest {
                         Fenced.class,
                         signedOff -> {
                             assertThat(signedOff.proof().kind()).isEqualTo(FencingProof.Kind.CLEANED);
-                            assertThat(signedOff.failures()).as("it was not lost").isEqualTo(FailureHistory.NONE);
+                            assertThat(signedOff.failures()).as("a graceful shutdown is not a failure").isEqualTo(FailureHistory.NONE);
                         });
         assertThat(decide(LIVE, new ServerInput.SignedOff(I1))).isInstanceOf(Ignored.class);
         assertThat(

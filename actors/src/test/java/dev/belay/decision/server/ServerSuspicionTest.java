@@ -42,7 +42,7 @@ class ServerSuspicionTest {
     }
 
     private static ServerInput.LeaseExpired leaseExpired(long suspicionNumber, Optional<ServerInput.Lost> recheck) {
-        return new ServerInput.LeaseExpired(I2, suspicionNumber, "waited", recheck);
+        return new ServerInput.LeaseExpired(I2, suspicionNumber, "lease expired", recheck);
     }
 
     private static Decision<ServerEvent, ServerAction> decide(
@@ -97,14 +97,14 @@ class ServerSuspicionTest {
         var fenced = (Fenced) stateAfter(SUSPECT, leaseExpired(7, recheck));
 
         assertThat(fenced.server()).isEqualTo(SERVER);
-        assertThat(fenced.proof()).isEqualTo(new FencingProof(FencingProof.Kind.LEASE, "waited", AT));
+        assertThat(fenced.proof()).isEqualTo(new FencingProof(FencingProof.Kind.LEASE, "lease expired", AT));
         assertThat(actions(SUSPECT, leaseExpired(7, recheck)))
                 .containsSubsequence(
                         new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(ALPHA, I2, EVIDENCE)),
                         new ServerAction.NotifyVm(
                                 WEB, new VmInput.FenceProved(ALPHA, I2, fenced.proof())))
                 .noneMatch(action -> action instanceof ServerAction.AwaitLeaseExpiry)
-                .as("a false power-off costs more than it saves")
+                .as("the server is not powered off, because it may be healthy")
                 .noneMatch(action -> action instanceof ServerAction.CallFenceAgent);
     }
 
@@ -131,7 +131,7 @@ class ServerSuspicionTest {
                         lostInput(1, false, false, FencingMode.AFTER_LEASE_EXPIRY, 8),
                         lostInput(1, true, true, FencingMode.AFTER_LEASE_EXPIRY, 8))) {
             assertThat(stateAfter(SUSPECT, leaseExpired(7, Optional.of(recheck)))).isEqualTo(LIVE);
-            assertThat(stateAfter(SUSPECT, recheck)).as("at once").isEqualTo(LIVE);
+            assertThat(stateAfter(SUSPECT, recheck)).as("without waiting for lease expiry").isEqualTo(LIVE);
         }
         var suspended = (Live) stateAfter(SUSPECT, lostInput(2, true, false, FencingMode.AT_ONCE, 8));
         assertThat(suspended.fencingSuspension()).isPresent();

@@ -84,7 +84,7 @@ class StartQueueTest {
         enqueue(startCommand("low", 1));
 
         assertThat(enqueue(startCommand("high", 100))).containsExactly("high");
-        assertThat(enqueue(startCommand("highest", 200))).as("too many at once").isEmpty();
+        assertThat(enqueue(startCommand("highest", 200))).as("concurrency is capped at twice the limit").isEmpty();
         assertThat(finish(startCommand("low", 1))).containsExactly("highest");
     }
 
@@ -107,7 +107,7 @@ class StartQueueTest {
         now = now.plus(HALF_TIMEOUT);
 
         assertThat(apply(queue.dispatch(now))).containsExactly("web");
-        assertThat(enqueue(startCommand("stuck", 5))).as("told again").containsExactly("stuck");
+        assertThat(enqueue(startCommand("stuck", 5))).as("repeated command").containsExactly("stuck");
         assertThat(enqueue(startCommand("db", 5))).isEmpty();
     }
 
@@ -122,7 +122,7 @@ class StartQueueTest {
         assertThat(waitingVms()).containsExactly("a", "b");
         assertThat(enqueue(startCommand("web", 5))).containsExactly("web");
         finish(startCommand("web", 5));
-        assertThat(enqueue(startCommand("web", 5))).as("its answer was lost").containsExactly("web");
+        assertThat(enqueue(startCommand("web", 5))).as("repeated because the reply was lost").containsExactly("web");
         assertThat(waitingVms()).containsExactly("b");
     }
 

@@ -65,7 +65,7 @@ class UplinkFailoverStateMachineTest {
         assertThat(commands).containsExactly(new RerouteGuests(failoverVia(BRAVO, 1)));
         poll(Health.FAILED);
         assertThat(commands)
-                .as("repeated, for guests that came since")
+                .as("repeated to cover newly started guests")
                 .containsExactly(new RequestUplink(failoverVia(BRAVO, 1), false), new RerouteGuests(failoverVia(BRAVO, 1)));
     }
 
@@ -88,15 +88,15 @@ class UplinkFailoverStateMachineTest {
         poll(uplink(Health.FAILED, true), false);
         assertThat(commands).contains(new RequestUplink(failoverVia(CHARLIE, 2), false));
         poll(Health.FAILED);
-        assertThat(commands).as("it may have been asked a moment ago").isEmpty();
+        assertThat(commands).as("the request has not timed out yet").isEmpty();
         poll(Health.FAILED);
         assertThat(commands)
-                .as("nobody is left")
+                .as("all servers have been tried")
                 .containsExactly(new RestoreGuestRoute("br0"), new ReleaseUplink(failoverVia(CHARLIE, 2)));
         poll(uplink(Health.FAILED, true), false);
-        assertThat(commands).as("not at once").containsExactly(new RestoreGuestRoute("br0"));
+        assertThat(commands).as("no retry before the next periodic poll").containsExactly(new RestoreGuestRoute("br0"));
         poll(Health.FAILED);
-        assertThat(commands).as("from the first again").contains(new RequestUplink(failoverVia(BRAVO, 6), false));
+        assertThat(commands).as("starts over with the first server").contains(new RequestUplink(failoverVia(BRAVO, 6), false));
     }
 
     @Test

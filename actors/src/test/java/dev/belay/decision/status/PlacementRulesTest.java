@@ -91,7 +91,7 @@ class PlacementRulesTest {
 
         assertThat(decide(waiting, viewWithDb(I1, true), new VmInput.Tick())).isEqualTo(waiting);
         assertThat(decide(waiting, viewWithDb(I2, false), new VmInput.Tick()))
-                .as("its server has rebooted")
+                .as("the dependency's server has rebooted")
                 .isEqualTo(waiting);
         assertThat(decide(waiting, viewWithDb(I1, false), new VmInput.Tick()))
                 .isInstanceOf(VmState.Placing.class);

@@ -149,7 +149,7 @@ class CrossSiteCheckTest {
                     .isEqualTo(isAccepted);
         }
         assertThat(check(Optional.empty(), HttpMethods.GET, "alpha:7350", origin))
-                .as("no page can read the answer")
+                .as("a foreign page cannot read the response")
                 .isEmpty();
     }
 
@@ -170,7 +170,7 @@ class CrossSiteCheckTest {
             assertThat(node.cluster.vms()).isEmpty();
 
             assertThat(sendCreateRequest(node, headers + "\r\nAuthorization: Bearer " + TOKEN))
-                    .as("no page knows the token")
+                    .as("a foreign page does not have the token")
                     .contains(" 201 ");
         }
     }

@@ -116,7 +116,7 @@ class RolesTest {
                 var method = operation.getKey().toUpperCase(Locale.ROOT);
                 var uri =
                         path.getKey().replace("{name}", "web").replace("{backup}", "one")
-                                + "?never=so";
+                                + "?invalid=1";
                 var minimumRole = operation.getValue().path("x-role").asText();
                 for (var tokenName : List.of("", "viewer", "operator", "admin")) {
                     boolean isAllowed =
@@ -177,7 +177,7 @@ class RolesTest {
         assertThat(bodyJson(response).path("detail").asText())
                 .contains("'shop'", "operator of web*", "Nothing was changed");
         assertThat(send(createRequest(TestNode.spec("web1")), SCOPED_OPERATOR, REMOTE_ADDRESS).status().intValue())
-                .as("it names a kernel")
+                .as("the specification refers to a kernel file")
                 .isEqualTo(403);
         assertThat(cluster.vms()).isEmpty();
         assertThat(send(createRequest(allowedSpec), SCOPED_OPERATOR, REMOTE_ADDRESS).status().intValue()).isEqualTo(201);

@@ -73,7 +73,7 @@ class AlertMailTest {
     void duplicateReusesMessageIdAndResolutionRefersToIt() throws Exception {
         try (var server = new FakeMailServer(Optional.empty())) {
             var account = account(server.port(), Tls.OFF, "ops@example.org");
-            var alert = alert(false, "Server alpha is lost", "It does not answer.");
+            var alert = alert(false, "Server alpha is lost", "No heartbeat.");
 
             assertThat(mailer(account).send(alert, "ops@example.org"))
                     .isEqualTo(
@@ -82,7 +82,7 @@ class AlertMailTest {
             mailer(account).send(alert, "ops@example.org");
             mailer(account)
                     .send(
-                            alert(true, "Server alpha is lost", "It does not answer."),
+                            alert(true, "Server alpha is lost", "No heartbeat."),
                             "ops@example.org");
 
             var original = server.mails.take();
@@ -96,7 +96,7 @@ class AlertMailTest {
             assertThat(original.header("Subject")).isEqualTo("Server alpha is lost");
             assertThat(resolution.header("Subject")).isEqualTo("Resolved: Server alpha is lost");
             assertThat(original.body())
-                    .isEqualTo("It does not answer.\nWhat to do: Repair it.\nNot protected: web");
+                    .isEqualTo("No heartbeat.\nWhat to do: Repair it.\nNot protected: web");
         }
     }
 
@@ -159,7 +159,7 @@ class AlertMailTest {
     @Test
     void sendsPasswordOnlyOverTrustedTls() throws Exception {
         SelfSignedCertificate.loadOrCreate(directory, "localhost", "127.0.0.1", Instant.now());
-        var passwordFile = Files.writeString(directory.resolve("password"), "geheim\n");
+        var passwordFile = Files.writeString(directory.resolve("password"), "secret\n");
         try (var server = new FakeMailServer(Optional.of(sslContext(true)))) {
             var account =
                     new MailAccount(
@@ -184,7 +184,7 @@ class AlertMailTest {
             var mail = server.mails.take();
             assertThat(mail.isEncrypted()).isTrue();
             assertThat(new String(Base64.getDecoder().decode(mail.credentials()), StandardCharsets.UTF_8))
-                    .endsWith("\0belay\0geheim");
+                    .endsWith("\0belay\0secret");
         }
         try (var plainServer = new FakeMailServer(Optional.empty())) {
             assertThat(
@@ -232,11 +232,11 @@ class AlertMailTest {
                             // The client has had enough.
                         }
                     });
-            var commandOutput = directory.resolve("told");
+            var commandOutput = directory.resolve("command-output");
             var account = account(server.getLocalPort(), Tls.OFF, "ops@example.org");
             var transports =
                     new AlertTransports(
-                            "cat >/dev/null; echo told >" + commandOutput,
+                            "cat >/dev/null; echo sent >" + commandOutput,
                             Webhook.NONE,
                             Optional.of(mailer(account)));
 
@@ -286,7 +286,7 @@ class AlertMailTest {
                                             "alpha",
                                             () -> "",
                                             () -> {
-                                                throw new IllegalStateException("not asked");
+                                                throw new IllegalStateException("TLS must not be used");
                                             },
                                             Duration.ofSeconds(1))
                                     .send(alert(false, "Lost", ""), "ops@example.org")

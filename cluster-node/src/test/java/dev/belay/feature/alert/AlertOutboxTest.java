@@ -56,8 +56,8 @@ class AlertOutboxTest {
     void staleOrRefusedAlertDoesNotBlockLaterAlerts() {
         List.of("refused", "ended-elsewhere", "b")
                 .forEach(id -> outbox.add(alert(Transition.OPENED, id)));
-        outbox.add(alert(Transition.RESOLVED, "back"));
-        outbox.suppressOutdated(Set.of("refused", "b", "back"), _ -> false);
+        outbox.add(alert(Transition.RESOLVED, "recurring"));
+        outbox.suppressOutdated(Set.of("refused", "b", "recurring"), _ -> false);
         isAccepted = alert -> !alert.title().equals("refused");
         advanceMinutes(5);
         assertThat(sentTitles).containsExactly("b");

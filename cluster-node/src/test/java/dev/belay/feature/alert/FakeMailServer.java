@@ -111,7 +111,7 @@ final class FakeMailServer implements AutoCloseable {
                     }
                 }
                 case "DATA" -> {
-                    sendLine(client, "354 go on");
+                    sendLine(client, "354 send message");
                     var lines = new ArrayList<String>();
                     for (var dataLine = reader.readLine();
                             dataLine != null && !dataLine.equals(".");

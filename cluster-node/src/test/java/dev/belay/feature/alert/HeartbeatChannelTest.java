@@ -38,7 +38,7 @@ class HeartbeatChannelTest {
                             isLeader::get,
                             Duration.ZERO);
             heartbeat.sendDue();
-            assertThat(requestCount).as("by a node that does not lead").hasValue(0);
+            assertThat(requestCount).as("requests from a node that is not the leader").hasValue(0);
             isLeader.set(true);
             assertThat(heartbeat.isUntried()).isTrue();
             heartbeat.sendDue();

@@ -83,9 +83,9 @@ class DrillRunnerTest {
 
     @Test
     void doesNotIsolateServerThatRefuses() {
-        servers.refusal = Optional.of("another drill goes on");
+        servers.refusal = Optional.of("another drill is running");
 
-        assertThat(tryBeginDrill(ALPHA, false)).isEqualTo("another drill goes on");
+        assertThat(tryBeginDrill(ALPHA, false)).isEqualTo("another drill is running");
         assertThat(servers.sentMessages).containsExactly("alpha " + DrillActor.Prepare.class.getSimpleName());
         assertThat(runner.lastDrill(ALPHA)).isEmpty();
     }

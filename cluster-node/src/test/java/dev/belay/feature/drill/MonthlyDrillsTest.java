@@ -77,7 +77,7 @@ class MonthlyDrillsTest {
         pollAt(FakeCluster.START);
         pollAt(FakeCluster.START.plusSeconds(1));
 
-        assertThat(servers.sentMessages).containsOnlyOnce("alpha CutOff");
+        assertThat(servers.sentMessages).containsOnlyOnce("alpha Isolate");
         assertThat(cluster.state(Singletons.DRILLS).lastDrillOf(ALPHA))
                 .map(DrillPlan.LastDrill::verdict)
                 .contains(Verdict.UNKNOWN);

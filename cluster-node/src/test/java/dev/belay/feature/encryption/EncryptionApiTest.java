@@ -43,7 +43,7 @@ class EncryptionApiTest {
                         "{\"name\":\"alpha\",\"reachable\":true,\"key\":\"%s\",\"encrypted\":true,\"closed\":false}"
                                 .formatted(KEY));
         assertThat(nodes.valueStream().filter(entry -> entry.path("key").isNull()))
-                .as("those that have told none")
+                .as("nodes without a published key")
                 .hasSize(nodes.size() - 1);
         assertThat(node.send("DELETE", PATH, "", "").body().path("wanted").asBoolean(true))
                 .isFalse();

@@ -25,7 +25,7 @@ class RemovedPeersTest {
     @Test
     void retainsRemovedNodeWhileItIsStillVoter() {
         assertThat(retainedPeersAfter(MANY_POLLS, Optional.of(Set.of("alpha", "bravo")))).isEqualTo(REMOVED_NODES);
-        assertThat(retainedPeersAfter(MANY_POLLS, Optional.empty())).as("nobody knows").isEqualTo(REMOVED_NODES);
+        assertThat(retainedPeersAfter(MANY_POLLS, Optional.empty())).as("voters are unknown").isEqualTo(REMOVED_NODES);
     }
 
     @Test
@@ -42,7 +42,7 @@ class RemovedPeersTest {
                         removedPeers.poll(
                                 Set.of(),
                                 () -> {
-                                    throw new AssertionError("somebody was asked");
+                                    throw new AssertionError("the voters were queried");
                                 }))
                 .isEmpty();
     }

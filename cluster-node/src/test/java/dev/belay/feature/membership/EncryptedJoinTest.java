@@ -109,7 +109,7 @@ class EncryptedJoinTest {
                 .map(NodeKey::key)
                 .contains(KEY);
         assertThat(join(token, joinFields("10.0.0.12", KEY)).status())
-                .as("the same machine, which missed the answer")
+                .as("retry by the same machine")
                 .isEqualTo(200);
     }
 
@@ -127,7 +127,7 @@ class EncryptedJoinTest {
         assertThat(node.cluster.state(Singletons.MEMBERS).nodes()).hasSize(1);
 
         var hostNameFields = joinFields("bravo.example.com", KEY) + ", \"keyAddress\": \"10.0.0.12\"";
-        assertThat(join(token, hostNameFields).status()).as("the token is good still").isEqualTo(200);
+        assertThat(join(token, hostNameFields).status()).as("the token is still valid").isEqualTo(200);
         assertThat(node.cluster.state(Singletons.MEMBERS).nodes().getLast().address())
                 .isEqualTo("bravo.example.com");
         assertThat(node.cluster.state(Singletons.ENCRYPTION).keyOf(BRAVO))

@@ -91,7 +91,7 @@ class ServerApiTest {
 
         assertThat(response.status()).isEqualTo(202);
         assertThat(response.body().path("explanation").asText()).doesNotContain("quarantined");
-        assertThat(node.post("/api/v1/servers/alpha/release").status()).as("again").isEqualTo(202);
+        assertThat(node.post("/api/v1/servers/alpha/release").status()).as("repeated request").isEqualTo(202);
         assertProblem(node.post("/api/v1/servers/delta/release"), 404, "server-not-found");
         assertProblem(
                 node.post("/api/v1/servers/gamma/release"), 404, "server-not-found", "a witness");

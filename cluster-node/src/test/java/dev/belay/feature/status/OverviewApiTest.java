@@ -71,7 +71,7 @@ class OverviewApiTest {
 
         assertThat(prediction.path("outcome").asText()).isEqualTo("BOOTS");
         assertThat(prediction.path("server").asText()).isEqualTo("beta");
-        assertThat(node.cluster.vms()).as("nothing is done").hasSize(1);
+        assertThat(node.cluster.vms()).as("the forecast changes nothing").hasSize(1);
         assertProblem(node.get("/api/v1/servers/omega/what-if"), 404, "server-not-found", "omega");
     }
 
@@ -113,7 +113,7 @@ class OverviewApiTest {
                 var reader =
                         new BufferedReader(new InputStreamReader(body, StandardCharsets.UTF_8))) {
             var firstMessage = nextDataLine(reader);
-            assertThat(nextDataLine(reader)).as("a sign of life").isEqualTo(firstMessage);
+            assertThat(nextDataLine(reader)).as("heartbeat").isEqualTo(firstMessage);
             node.cluster.feed.append("vm|web", new VmEvent.VmStopped(FakeCluster.START));
             assertThat(nextDataLine(reader)).isNotEqualTo(firstMessage).contains("\"current\":true");
         }
@@ -143,7 +143,7 @@ class OverviewApiTest {
 
         node.cluster.isPartitioned = true;
         assertThat(node.get("/api/v1/metrics").raw().body())
-                .as("old figures")
+                .as("stale metrics")
                 .doesNotContain("belay_vm_up{");
     }
 }

@@ -22,7 +22,7 @@ class AddressConflictsTest {
                 .contains("VM 'web'", "192.0.2.7");
         assertThat(warnings(vm("two", "br1", "52:54:00:00:00:01", "192.0.2.7"))).isEmpty();
         assertThat(warnings(vm("two", "br0", "52:54:00:00:00:02", "192.0.2.8"))).isEmpty();
-        assertThat(warnings(WEB)).as("the VM itself").isEmpty();
+        assertThat(warnings(WEB)).as("a VM does not conflict with itself").isEmpty();
     }
 
     private static List<String> warnings(VmSpec spec) {

@@ -118,7 +118,7 @@ class ChangeApiTest {
         assertThat(node.send("DELETE", cdromPath, "", "").body().at("/cdroms/0/image").isNull())
                 .isTrue();
 
-        var missingIsoMessage = "The medium of the drive 'install' /srv/b.iso is not on this server.";
+        var missingIsoMessage = "The ISO /srv/b.iso is not on this server.";
         node.cluster.eligibilityProblems =
                 Map.of(
                         new ServerName("alpha"),

@@ -30,7 +30,7 @@ class BootLayoutTest {
                 .isEqualTo(BootLayout.PROBABLY_UEFI_ONLY);
         disk.put(1152, "Hah!IdontNeedEFI".getBytes(StandardCharsets.US_ASCII));
         assertThat(BootLayout.of(disk.array()))
-                .as("a cloud image")
+                .as("disk with both an EFI and a BIOS boot partition")
                 .isEqualTo(BootLayout.EITHER_OR_UNKNOWN);
         assertThat(BootLayout.of(disk.putLong(512, 0).put(450, (byte) 0x83).array()))
                 .isEqualTo(BootLayout.BIOS_ONLY);

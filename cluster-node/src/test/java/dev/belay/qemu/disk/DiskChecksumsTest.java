@@ -66,8 +66,8 @@ class DiskChecksumsTest {
 
     @Test
     void treatsHoleAsZeros() throws IOException {
-        var disk = createDisk("one", DISK_BYTES);
-        var peerDisk = createDisk("other", DISK_BYTES);
+        var disk = createDisk("local", DISK_BYTES);
+        var peerDisk = createDisk("peer", DISK_BYTES);
         assertThat(DiskChecksums.isEmpty(peerDisk)).isTrue();
         write(peerDisk, 0, new byte[DISK_BYTES]);
         assertThat(DiskChecksums.isEmpty(peerDisk)).isFalse();
@@ -79,8 +79,8 @@ class DiskChecksumsTest {
     void rangesCoverEveryDifferingByte() throws IOException {
         var bytes = new byte[DISK_BYTES];
         new Random(68).nextBytes(bytes);
-        var disk = createDisk("one", DISK_BYTES);
-        var peerDisk = createDisk("other", DISK_BYTES);
+        var disk = createDisk("local", DISK_BYTES);
+        var peerDisk = createDisk("peer", DISK_BYTES);
         write(disk, 0, bytes);
         write(peerDisk, 0, bytes);
         assertThat(differingRanges(disk, peerDisk)).isEmpty();
@@ -97,28 +97,28 @@ class DiskChecksumsTest {
     /** Else who knows it could write bytes that are taken for others. */
     @Test
     void hashesDependOnKey() throws IOException {
-        var disk = createDisk("one", DISK_BYTES);
+        var disk = createDisk("local", DISK_BYTES);
         assertThat(DiskChecksums.of(disk, HASH_KEY + 2, (_, _) -> {}).differingChunks(source(checksums(disk))).ranges())
                 .containsExactly(new Range(0, DISK_BYTES));
     }
 
     @Test
     void findsDataPresentInOnlyOneCopy() throws IOException {
-        var disk = createDisk("one", DISK_BYTES);
+        var disk = createDisk("local", DISK_BYTES);
         write(disk, 5 * CHUNK_BYTES + 77, (byte) 1);
 
-        assertThat(differingRanges(disk, createDisk("other", DISK_BYTES))).containsExactly(new Range(5 * CHUNK_BYTES, CHUNK_BYTES));
+        assertThat(differingRanges(disk, createDisk("peer", DISK_BYTES))).containsExactly(new Range(5 * CHUNK_BYTES, CHUNK_BYTES));
     }
 
     /** So that QEMU is told of them in a second. */
     @Test
     void mergesRangesToStayWithinLimit() throws IOException {
-        var disk = createDisk("one", DISK_BYTES);
+        var disk = createDisk("local", DISK_BYTES);
         for (int i = 0; i < 8; i += 2) {
             write(disk, (long) i * CHUNK_BYTES, (byte) 1);
         }
         var checksums = checksums(disk);
-        var emptyDiskChecksums = checksums(createDisk("other", DISK_BYTES));
+        var emptyDiskChecksums = checksums(createDisk("peer", DISK_BYTES));
 
         assertThat(checksums.differingChunks(source(emptyDiskChecksums)).ranges(4)).hasSize(4);
         assertThat(checksums.differingChunks(source(emptyDiskChecksums)).ranges(3))
@@ -129,16 +129,16 @@ class DiskChecksumsTest {
     void findsDifferenceAtEndOfLargeDisk() throws IOException {
         long size = 8L << 40;
         long chunkBytes = DiskChecksums.chunkSize(size);
-        var disk = createDisk("one", size);
+        var disk = createDisk("local", size);
         write(disk, size - 1, (byte) 1);
 
-        assertThat(differingRanges(disk, createDisk("other", size)))
+        assertThat(differingRanges(disk, createDisk("peer", size)))
                 .containsExactly(new Range(size - chunkBytes, chunkBytes));
     }
 
     @Test
     void skipsHolesAndExcludesThemFromProgress() throws IOException {
-        var disk = createDisk("one", DISK_BYTES);
+        var disk = createDisk("local", DISK_BYTES);
         write(disk, 3 * CHUNK_BYTES, (byte) 1);
         write(disk, 6 * CHUNK_BYTES, (byte) 1);
         var progressReports = new ArrayList<String>();
@@ -161,15 +161,15 @@ class DiskChecksumsTest {
         var md5 = MessageDigest.getInstance("MD5");
         md5.update(new byte[] {0, 0, 0, 0, 0, 0, 0, 5});
 
-        assertThat(DiskChecksums.of(Files.write(dir.resolve("one"), bytes), 5, (_, _) -> {}).bytes())
+        assertThat(DiskChecksums.of(Files.write(dir.resolve("local"), bytes), 5, (_, _) -> {}).bytes())
                 .isEqualTo(ByteBuffer.wrap(md5.digest(bytes)));
     }
 
     @Test
     void hashCoversWholeChunkWhenChunkNeedsSeveralReads() throws IOException {
         long size = 1L << 40;
-        var disk = createDisk("one", size);
-        var peerDisk = createDisk("other", size);
+        var disk = createDisk("local", size);
+        var peerDisk = createDisk("peer", size);
         write(disk, 0, (byte) 0);
         assertThat(differingRanges(disk, peerDisk)).isEmpty();
         write(disk, 0, (byte) 1);

@@ -94,8 +94,8 @@ class FormerVmDisksTest {
     @Test
     void restoresDisksAndPreservesUnrelatedFile() throws IOException {
         Files.createDirectory(paths.directory(VM));
-        Files.writeString(paths.directory(VM).resolve("notes.txt"), "mine");
+        Files.writeString(paths.directory(VM).resolve("notes.txt"), "admin notes");
         assertClaimRestoresOldDisks();
-        assertThat(paths.setAsideDirectory(VM, new Epoch(8)).resolve("notes.txt")).hasContent("mine");
+        assertThat(paths.setAsideDirectory(VM, new Epoch(8)).resolve("notes.txt")).hasContent("admin notes");
     }
 }

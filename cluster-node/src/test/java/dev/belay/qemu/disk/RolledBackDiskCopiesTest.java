@@ -49,7 +49,7 @@ class RolledBackDiskCopiesTest {
     @Test
     void copiesAreUsableAgainAfterResync() throws IOException {
         assertThat(diskCopies.prepareForSync(SPEC, new Epoch(2), DiskHistory.HAS_RUN, false))
-                .as("what they hold already, so that it need not be copied")
+                .as("base epoch for an incremental sync")
                 .isEmpty();
         diskCopies.markSynced(VM, new Epoch(2));
         diskCopies.prepareForStart(SPEC, new Epoch(3), DiskHistory.HAS_RUN);
@@ -65,7 +65,7 @@ class RolledBackDiskCopiesTest {
     /** They may have been set aside when the backup was made, and an heir took them since. */
     @Test
     void inheritingVmCannotStartFromRolledBackCopies() throws IOException {
-        var spec = VmSpec.of(new VmName("heir"), 64).withDisks(SPEC.disks());
+        var spec = VmSpec.of(new VmName("new-vm"), 64).withDisks(SPEC.disks());
         var inheritance = new DiskHistory.Inheritance(VM, List.of(new DiskHistory.EpochRange(Epoch.NONE, new Epoch(1))));
         var history = new DiskHistory(Epoch.NONE, true, List.of(), List.of(), List.of(), Optional.of(inheritance));
         assertThatThrownBy(() -> diskCopies.prepareForStart(spec, new Epoch(5), history))

@@ -20,7 +20,7 @@ class UefiVariablesTest {
                 .put(UefiVariables.guid("aaf32c78-947b-439a-a180-2e144ec37792"))
                 .putInt(size - 72)
                 .position(100);
-        addVariable(store, 0x3F, "db", "d719b2cb-3d3a-4596-a3bc-dad00e67656f", "own key");
+        addVariable(store, 0x3F, "db", "d719b2cb-3d3a-4596-a3bc-dad00e67656f", "custom key");
         addVariable(store, 0x3C, "Boot0001", GLOBAL_VENDOR_GUID, "deleted entry");
         addVariable(store, 0x3F, "KEK", GLOBAL_VENDOR_GUID, "old kek");
         addVariable(store, 0x3F, "Boot0001", GLOBAL_VENDOR_GUID, "boot entry");
@@ -45,7 +45,7 @@ class UefiVariablesTest {
         assertThat(new String(updatedStore, StandardCharsets.ISO_8859_1))
                 .hasSize(8192)
                 .containsSubsequence(
-                        "own key",
+                        "custom key",
                         "Windows UEFI CA 2023",
                         "Microsoft UEFI CA 2023",
                         "old kek",

@@ -41,7 +41,7 @@ class OpenTapSetTest {
         assertThat(elements()).contains("\"tap0\" timeout 33m20s");
         assertThat(openTaps.renew(Map.of("tap0", 500_000L))).isEmpty();
         assertThat(elements()).contains("\"tap0\" timeout 8m20s");
-        assertThat(openTaps.remove(List.of("tap0", "never-in"))).isEmpty();
+        assertThat(openTaps.remove(List.of("tap0", "never-added"))).isEmpty();
         assertThat(elements()).doesNotContain("tap0").contains("\"tap1\"");
     }
 
@@ -62,7 +62,7 @@ class OpenTapSetTest {
                         .formatted(table));
         assertThat(openTaps.deleteChain("tap0")).isEmpty();
         assertThat(nft("list table netdev %s\n".formatted(table))).doesNotContain("tap0");
-        assertThat(openTaps.deleteChain("tap0")).as("gone already").isPresent();
+        assertThat(openTaps.deleteChain("tap0")).as("already deleted").isPresent();
         assertThat(openTaps.renew(Map.of("tap1", 1000L))).isEmpty();
     }
 

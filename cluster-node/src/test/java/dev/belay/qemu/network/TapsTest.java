@@ -46,7 +46,7 @@ class TapsTest {
             Taps.attach(TAP, bridge);
             assertThat(sysfsFile("master").toRealPath()).endsWithRaw(Path.of(bridge));
             assertThat(Integer.decode(Files.readString(sysfsFile("flags")).strip()) & 1)
-                    .as("up")
+                    .as("interface is up")
                     .isEqualTo(1);
         }
     }
@@ -54,7 +54,7 @@ class TapsTest {
     /** A bridge takes the lowest address of its ports, and the server's own connections need it. */
     @Test
     void attachingOrDetachingTapKeepsBridgeMacAddress() throws IOException {
-        var nic = "blytest-card";
+        var nic = "blytest-nic";
         var result =
                 Tool.run(
                         Duration.ofSeconds(30),
@@ -69,7 +69,7 @@ class TapsTest {
                                 "veth",
                                 "peer",
                                 "name",
-                                "blytest-far"));
+                                "blytest-peer"));
         assertThat(result.isSuccess()).as(result.output()).isTrue();
         try {
             Taps.attach(nic, BRIDGE);

@@ -27,13 +27,13 @@ class ChecksumExchangeFileTest {
 
     @BeforeEach
     void computeChecksums() throws IOException {
-        var diskFile = dir.resolve("leg");
+        var diskFile = dir.resolve("disk");
         Files.write(diskFile, new byte[DISK_BYTES]);
         checksums = DiskChecksums.of(diskFile, 1, (_, _) -> {});
     }
 
     private Path path() {
-        return dir.resolve("sums0");
+        return dir.resolve("checksums");
     }
 
     private void writeRequest(long requestId) throws IOException {

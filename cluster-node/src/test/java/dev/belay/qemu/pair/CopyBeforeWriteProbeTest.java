@@ -42,11 +42,11 @@ class CopyBeforeWriteProbeTest {
             addThrottle(qmp);
             qmp.run("blockdev-backup", backupJobArgs());
             // What is there has to be copied first, long before its turn.
-            write(qmp, "kept", OFFSET_NEAR_END);
+            write(qmp, "cbw-filter", OFFSET_NEAR_END);
             await().atMost(TIMEOUT)
                     .until(() -> job(qmp).path("status").asText().equals("pending"));
             assertThat(job(qmp).has("error")).isFalse();
-            assertThat(new CopyBeforeWriteProbe(qmp, "kept").isSnapshotIntact()).isEqualTo(!injectError);
+            assertThat(new CopyBeforeWriteProbe(qmp, "cbw-filter").isSnapshotIntact()).isEqualTo(!injectError);
             assertThat(qmp.nodes()).doesNotContainKey("probe");
         }
     }
@@ -56,9 +56,9 @@ class CopyBeforeWriteProbeTest {
                 QmpClient.arguments()
                         .put("job-id", "copy")
                         .put("device", "source")
-                        .put("target", "slowed")
+                        .put("target", "throttled")
                         .put("sync", "full")
-                        .put("filter-node-name", "kept")
+                        .put("filter-node-name", "cbw-filter")
                         .put("on-cbw-error", "break-snapshot")
                         .put("auto-finalize", false)
                         .put("auto-dismiss", false);
@@ -100,7 +100,7 @@ class CopyBeforeWriteProbeTest {
         qmp.run("object-add", group);
         qmp.run(
                 "blockdev-add",
-                blockNodeOptions("throttle", "slowed").put("throttle-group", "slow").put("file", "errors"));
+                blockNodeOptions("throttle", "throttled").put("throttle-group", "slow").put("file", "errors"));
     }
 
     private static ObjectNode blockNodeOptions(String driver, String name) {

@@ -210,7 +210,7 @@ class PairCommandsAndFilesTest {
         simulateFirstStart(diskCopies, spec(ROOT_DISK));
         var diskFile = dir.resolve("legs/web/root.raw");
         assertThat(diskFile).hasSize(1024 * 1024);
-        var pattern = "what the guest wrote".repeat(60_000).getBytes(StandardCharsets.US_ASCII);
+        var pattern = "guest data 012345678".repeat(60_000).getBytes(StandardCharsets.US_ASCII);
         var content = Arrays.copyOf(pattern, 1024 * 1024);
         Files.write(diskFile, content);
         diskCopies.prepareForStart(spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch(), DiskHistory.HAS_RUN);

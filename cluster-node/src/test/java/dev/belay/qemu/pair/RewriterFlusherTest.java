@@ -54,7 +54,7 @@ class RewriterFlusherTest {
                 qmp.run("cont");
                 assertThat(qmp.status()).isEqualTo("running");
                 assertThat(forwardedFrames.available())
-                        .as("if QEMU hands it on by itself now, nobody else need see to it")
+                        .as("QEMU still holds the segment; otherwise the workaround is obsolete")
                         .isZero();
 
                 flusher.flush();

@@ -58,7 +58,7 @@ public final class ScriptedQmpServer implements AutoCloseable {
             var line = reader.readLine();
             var command = line == null ? null : JSON.readTree(line);
             if (!step.get("sent").equals(command)) {
-                throw new IOException("Expected " + step.get("sent") + ", but heard " + command);
+                throw new IOException("Expected " + step.get("sent") + ", but received " + command);
             }
         }
     }

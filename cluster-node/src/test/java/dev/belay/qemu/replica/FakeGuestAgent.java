@@ -97,7 +97,7 @@ final class FakeGuestAgent implements AutoCloseable {
                 clockUpdates.add(Instant.EPOCH.plusNanos(request.at("/arguments/time").asLong()));
                 yield successReply(1);
             }
-            default -> errorReply("what?");
+            default -> errorReply("unknown command");
         };
     }
 

@@ -80,7 +80,7 @@ class GuestClockTest {
         simulatePause(Duration.ofMillis(900));
         clock.start();
         awaitUntil(() -> commandCount("guest-set-time") >= 2);
-        assertThat(clock.lag()).as("less than a second").isEmpty();
+        assertThat(clock.lag()).as("a lag below one second is not reported").isEmpty();
 
         simulatePause(Duration.ofSeconds(2));
 

@@ -82,7 +82,7 @@ class GuestCrashDetectorTest {
         appendToConsole(PANIC);
         simulateResets(GuestCrashDetector.MIN_RESETS_IN_LOOP - 1);
         appendToConsole("booting\n");
-        assertThat(detector.problem()).as("an installer does").isEmpty();
+        assertThat(detector.problem()).as("a few reboots are normal during installation").isEmpty();
 
         appendToConsole(PANIC + "[    1.932] Rebooting in 1 seconds..\r\n");
         simulateResets(1);
@@ -90,7 +90,7 @@ class GuestCrashDetectorTest {
         assertThat(detector.problem().orElseThrow()).contains("reboot loop").endsWith(": " + PANIC_REASON);
 
         now.addAndGet(GuestCrashDetector.REBOOT_LOOP_WINDOW.toNanos());
-        assertThat(detector.problem()).as("it has not for a while").isEmpty();
+        assertThat(detector.problem()).as("no reboot within the window").isEmpty();
     }
 
     @Test

@@ -57,7 +57,7 @@ class GuestFreezeSessionTest {
         assertThatThrownBy(() -> GuestFreezeSession.begin(replica, LONG_TIMEOUT, LONG_TIMEOUT))
                 .isInstanceOf(HypervisorException.class)
                 .hasMessageContaining("another backup");
-        assertThat(agent.isFrozen).as("another try thaws nothing").isTrue();
+        assertThat(agent.isFrozen).as("still frozen after a rejected second session").isTrue();
 
         session.close();
 

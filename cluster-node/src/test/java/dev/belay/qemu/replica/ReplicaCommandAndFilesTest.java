@@ -217,8 +217,8 @@ class ReplicaCommandAndFilesTest {
         var file = dir.resolve("manifest.json");
         manifest.write(file);
         assertThat(Manifest.read(file)).contains(manifest);
-        manifest.toEnded("gone").write(file);
-        assertThat(Manifest.read(file)).contains(manifest.toEnded("gone"));
+        manifest.toEnded("exited").write(file);
+        assertThat(Manifest.read(file)).contains(manifest.toEnded("exited"));
         assertThat(dir.toFile().list()).containsExactly("manifest.json");
     }
 

@@ -95,7 +95,7 @@ class BridgeViewTest {
                 .hasValueSatisfying(reason -> assertThat(reason).contains("STP"));
         assertThat(view(Map.of(), "eth1", true).uplink("vlan0").failoverBlocker())
                 .hasValueSatisfying(reason -> assertThat(reason).contains("VLAN filtering"));
-        assertThat(view(Map.of(), "eth1", true).uplink("gone").failoverBlocker())
-                .isEqualTo(Optional.of("there is no bridge gone"));
+        assertThat(view(Map.of(), "eth1", true).uplink("br9").failoverBlocker())
+                .isEqualTo(Optional.of("there is no bridge br9"));
     }
 }

@@ -40,7 +40,7 @@ final class EchoTraffic implements AutoCloseable {
                             return socket;
                         });
         clientThread = Thread.ofPlatform().daemon().name("client").start(this::runClient);
-        Thread.ofPlatform().daemon().name("naps").start(this::measureStalls);
+        Thread.ofPlatform().daemon().name("stall-probe").start(this::measureStalls);
     }
 
     private void runServer() {

@@ -89,8 +89,8 @@ class KryoCodecTest {
             registry.persisted(1001, "test.Empty/1", Empty.class);
             registry.persisted(1002, "test.Name/2", NewName.class);
             registry.upcast("test.Name/1", OldName.class, old -> new NewName(old.name(), "?"));
-            registry.message(1003, "test.Loose", ObjectHolder.class);
-            registry.persisted(1004, "test.Defined/1", ModelValues.class);
+            registry.message(1003, "test.ObjectHolder", ObjectHolder.class);
+            registry.persisted(1004, "test.ModelValues/1", ModelValues.class);
             registry.nested(1010, Circle.class);
             registry.nested(1011, Square.class);
             registry.nested(1012, Color.class);
@@ -174,11 +174,11 @@ class KryoCodecTest {
     void unregisteredClassErrorMentionsClassAndSetting() {
         assertThatThrownBy(() -> codec.manifest(new Unregistered("x")))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContaining("KryoCodecTest$Secret")
+                .hasMessageContaining("KryoCodecTest$Unregistered")
                 .hasMessageContaining("belay.kryo.types");
         assertThatThrownBy(() -> codec.toBytes(new ObjectHolder(new Unregistered("x"))))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContaining("KryoCodecTest$Secret")
+                .hasMessageContaining("KryoCodecTest$Unregistered")
                 .hasMessageContaining("belay.kryo.types");
         assertThatThrownBy(() -> codec.toBytes(new ObjectHolder(new StringBuilder("x"))))
                 .isInstanceOf(IllegalArgumentException.class);
@@ -245,7 +245,7 @@ class KryoCodecTest {
     private static KryoCodec townCodec(Record defaults, int... laterCounts) {
         return KryoCodec.of(
                 List.of(registry -> {
-                    registry.persisted(1110, "test.Map/1", TownList.class);
+                    registry.persisted(1110, "test.TownList/1", TownList.class);
                     registry.extensible(1111, defaults, 2, laterCounts);
                 }));
     }
@@ -258,7 +258,7 @@ class KryoCodecTest {
     void extensibleRecordUsesDefaultsForMissingComponents() throws Exception {
         var bytes = OLD_NODE_CODEC.toBytes(new TownList(List.of(new Town("Ulm", 9), new Town("Bonn", 7))));
 
-        assertThat(NEW_NODE_CODEC.fromBytes(bytes, "test.Map/1"))
+        assertThat(NEW_NODE_CODEC.fromBytes(bytes, "test.TownList/1"))
                 .isEqualTo(new TownList(List.of(extendedTownWithDefaults("Ulm", 9), extendedTownWithDefaults("Bonn", 7))));
     }
 
@@ -270,7 +270,7 @@ class KryoCodecTest {
     void olderNodeReadsRecordWhoseNewComponentsAreDefault() throws Exception {
         var bytes = NEW_NODE_CODEC.toBytes(new TownList(List.of(extendedTownWithDefaults("Ulm", 9))));
 
-        assertThat(OLD_NODE_CODEC.fromBytes(bytes, "test.Map/1"))
+        assertThat(OLD_NODE_CODEC.fromBytes(bytes, "test.TownList/1"))
                 .isEqualTo(new TownList(List.of(new Town("Ulm", 9))));
     }
 
@@ -279,8 +279,8 @@ class KryoCodecTest {
         var townWithMayor = new ExtendedTown("Ulm", 9, Optional.of("Ada"), List.of("Main Street"));
         var bytes = NEW_NODE_CODEC.toBytes(new TownList(List.of(townWithMayor)));
 
-        assertThat(NEW_NODE_CODEC.fromBytes(bytes, "test.Map/1")).isEqualTo(new TownList(List.of(townWithMayor)));
-        assertThatThrownBy(() -> OLD_NODE_CODEC.fromBytes(bytes, "test.Map/1"))
+        assertThat(NEW_NODE_CODEC.fromBytes(bytes, "test.TownList/1")).isEqualTo(new TownList(List.of(townWithMayor)));
+        assertThatThrownBy(() -> OLD_NODE_CODEC.fromBytes(bytes, "test.TownList/1"))
                 .isInstanceOf(NotSerializableException.class)
                 .hasMessageContaining("Expected 2 to 2 fields of Town, but got 3")
                 .hasMessageContaining("newer version");
@@ -301,7 +301,7 @@ class KryoCodecTest {
     void rejectsRegistrationWithOutdatedComponentCount() {
         assertThatThrownBy(() ->
                         townCodec(new ExtendedTown("", 0, Optional.empty(), List.of("Main Street")), 3))
-                .hasMessageContainingAll("LaterTown", "3 components", "has 4")
+                .hasMessageContainingAll("ExtendedTown", "3 components", "has 4")
                 .hasMessageContaining("cluster version " + ClusterVersion.NEWEST);
     }
 
@@ -310,7 +310,7 @@ class KryoCodecTest {
         var codec =
                 KryoCodec.of(
                         List.of(registry -> {
-                            registry.message(1003, "test.Loose", ObjectHolder.class);
+                            registry.message(1003, "test.ObjectHolder", ObjectHolder.class);
                             registry.nested(1010, Circle.class);
                             registry.nested(1012, Color.class);
                             registry.since(2, Circle.class, Color.GREEN);
@@ -330,23 +330,23 @@ class KryoCodecTest {
         var oldCodec =
                 KryoCodec.of(
                         List.of(registry -> {
-                            registry.persisted(1120, "test.One/1", OldTownHolder.class);
+                            registry.persisted(1120, "test.TownHolder/1", OldTownHolder.class);
                             registry.nested(1121, Town.class);
                         }));
         var defaults = extendedTownWithDefaults("", 0);
         var newCodec =
                 KryoCodec.of(
                         List.of(registry -> {
-                            registry.persisted(1120, "test.One/2", NewTownHolder.class);
+                            registry.persisted(1120, "test.TownHolder/2", NewTownHolder.class);
                             registry.extensible(1121, defaults, 4);
                             registry.upcast(
-                                    "test.One/1",
+                                    "test.TownHolder/1",
                                     NewTownHolder.class,
                                     Function.identity(),
                                     LegacyFormat.withoutComponentCount(defaults, List.of("name", "people")));
                         }));
 
-        assertThat(newCodec.fromBytes(oldCodec.toBytes(new OldTownHolder(new Town("Ulm", 9))), "test.One/1"))
+        assertThat(newCodec.fromBytes(oldCodec.toBytes(new OldTownHolder(new Town("Ulm", 9))), "test.TownHolder/1"))
                 .isEqualTo(new NewTownHolder(extendedTownWithDefaults("Ulm", 9)));
     }
 
@@ -356,31 +356,31 @@ class KryoCodecTest {
         var oldCodec =
                 KryoCodec.of(
                         List.of(registry -> {
-                            registry.persisted(1120, "test.One/1", OldTownHolder.class);
+                            registry.persisted(1120, "test.TownHolder/1", OldTownHolder.class);
                             registry.nested(1121, Town.class);
                         }));
         var defaults = extendedTownWithDefaults("", 0);
         var newCodec =
                 KryoCodec.of(
                         List.of(registry -> {
-                            registry.persisted(1120, "test.One/2", NewTownHolder.class);
+                            registry.persisted(1120, "test.TownHolder/2", NewTownHolder.class);
                             registry.extensible(1121, defaults, 2, 4);
                             registry.upcast(
-                                    "test.One/1",
+                                    "test.TownHolder/1",
                                     NewTownHolder.class,
                                     Function.identity(),
                                     LegacyFormat.withoutComponentCount(defaults, List.of("name", "people")));
-                            registry.writtenAs("test.One/1", NewTownHolder.class);
+                            registry.writtenAs("test.TownHolder/1", NewTownHolder.class);
                         }));
 
         var withDefaults = new NewTownHolder(extendedTownWithDefaults("Ulm", 9));
-        assertThat(newCodec.manifest(withDefaults)).isEqualTo("test.One/1");
-        assertThat(oldCodec.fromBytes(newCodec.toBytes(withDefaults), "test.One/1"))
+        assertThat(newCodec.manifest(withDefaults)).isEqualTo("test.TownHolder/1");
+        assertThat(oldCodec.fromBytes(newCodec.toBytes(withDefaults), "test.TownHolder/1"))
                 .isEqualTo(new OldTownHolder(new Town("Ulm", 9)));
 
         var withNewComponent = new NewTownHolder(new ExtendedTown("Ulm", 9, Optional.of("Ada"), List.of("Main Street")));
-        assertThat(newCodec.manifest(withNewComponent)).isEqualTo("test.One/2");
-        assertThat(newCodec.fromBytes(newCodec.toBytes(withNewComponent), "test.One/2")).isEqualTo(withNewComponent);
+        assertThat(newCodec.manifest(withNewComponent)).isEqualTo("test.TownHolder/2");
+        assertThat(newCodec.fromBytes(newCodec.toBytes(withNewComponent), "test.TownHolder/2")).isEqualTo(withNewComponent);
     }
 
     @Test

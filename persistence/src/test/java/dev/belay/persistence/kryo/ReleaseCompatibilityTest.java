@@ -198,7 +198,7 @@ class ReleaseCompatibilityTest {
     @Test
     void lastReleaseReadsValuesFromCurrentBuild() throws Exception {
         assertThat(roundTripFailures(currentNode, releasedNode))
-                .as("say in a KryoTypes with since(…) or growing(…) what older nodes do not know")
+                .as("declare new types and components in a KryoTypes with since(…) or extensible(…)")
                 .isEmpty();
     }
 
@@ -228,7 +228,7 @@ class ReleaseCompatibilityTest {
                 }
             }
             if (sentCount == 0 && !isNewSinceLastRelease(registration.getValue())) {
-                failures.put(manifest, "is never said in a way that the other node knows");
+                failures.put(manifest, "no sample is writable in a format that the other node supports");
             }
         }
         return failures;

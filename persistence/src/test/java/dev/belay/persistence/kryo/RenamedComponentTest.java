@@ -21,12 +21,12 @@ class RenamedComponentTest {
     record Envelope(RenamedWithWireName content) {}
 
     private static KryoCodec codec(Class<?> type) {
-        return KryoCodec.of(List.of(registry -> registry.message(1000, "test.Borrow", type)));
+        return KryoCodec.of(List.of(registry -> registry.message(1000, "test.Message", type)));
     }
 
     private static Object send(Object message, Class<?> receivedAs) throws IOException {
         var bytes = codec(message.getClass()).toBytes(message);
-        return codec(receivedAs).fromBytes(bytes, "test.Borrow");
+        return codec(receivedAs).fromBytes(bytes, "test.Message");
     }
 
     @Test

@@ -283,7 +283,7 @@ class StoredTypesTest {
                                         .map(constant ->
                                                 entry.getKey() + " " + ((Enum<?>) constant).name()));
         assertThat(constants)
-                .as("add new ones to the file, but take none away")
+                .as("add new enum constants to constants.txt, but never remove any")
                 .containsExactlyInAnyOrderElementsOf(
                         Files.readAllLines(Path.of("src/test/resources/golden/constants.txt")));
     }

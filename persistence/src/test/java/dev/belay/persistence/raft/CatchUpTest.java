@@ -90,7 +90,7 @@ class CatchUpTest {
             var restartedVoter = voters.start("c");
 
             assertHistory(restartedVoter, eventCount);
-            assertThat(firstLogIndex("c")).as("a log that begins after a snapshot").isPositive();
+            assertThat(firstLogIndex("c")).as("first log index after installing a snapshot").isPositive();
             // And it is a full voter again: it carries a majority with b alone.
             voters.stop("a");
             write(restartedVoter, eventCount + 1, eventCount + 5);

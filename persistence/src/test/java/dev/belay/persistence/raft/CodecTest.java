@@ -64,9 +64,9 @@ class CodecTest {
         return List.of(
                 new JournalReply.Done(),
                 new JournalReply.Conflict(9),
-                new JournalReply.GuardRefused("no"),
+                new JournalReply.GuardRefused("reason"),
                 new JournalReply.FoundingGranted(3),
-                new JournalReply.FoundingRefused("no"),
+                new JournalReply.FoundingRefused("reason"),
                 new JournalReply.Events(List.of(event)),
                 new JournalReply.HighestSequenceNr(4),
                 new JournalReply.Snapshot(1, 2, BYTES),
@@ -77,7 +77,7 @@ class CodecTest {
                 new JournalReply.Status(1, 2, 3),
                 new JournalReply.VoterRegistration(
                         new VoterTable.Registration(VoterTable.Participation.READMITTED, 2)),
-                new JournalReply.Malformed("what"));
+                new JournalReply.Malformed("invalid request"));
     }
 
     private static byte[] encode(Command command) {
@@ -107,8 +107,8 @@ class CodecTest {
         return List.of(
                 new VoterResponse.Read(3, 2, "a", BYTES),
                 new VoterResponse.Applied(BYTES),
-                new VoterResponse.Redirect("b", "no"),
-                new VoterResponse.Failed("no"),
+                new VoterResponse.Redirect("b", "reason"),
+                new VoterResponse.Failed("reason"),
                 new VoterResponse.LocalRead(BYTES),
                 new VoterResponse.LogState(6, -1, BYTES),
                 new VoterResponse.Age(7));

@@ -50,7 +50,7 @@ final class JournalActorSystem implements AutoCloseable {
                     .toCompletableFuture()
                     .get(TestVoters.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         } catch (Exception e) {
-            throw new IllegalStateException("The actor system did not end", e);
+            throw new IllegalStateException("The actor system did not terminate", e);
         }
     }
 }

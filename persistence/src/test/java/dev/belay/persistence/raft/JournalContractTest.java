@@ -192,7 +192,7 @@ class JournalContractTest {
 
         journal.tell(delete, ActorRef.noSender());
 
-        eventStreamProbe.fishForMessage(TIMEOUT, "the command", delete::equals);
+        eventStreamProbe.fishForMessage(TIMEOUT, "published delete command", delete::equals);
         replyProbe.expectMsg(TIMEOUT, new DeleteMessagesSuccess(3));
         replay(1, UNBOUNDED, UNBOUNDED);
         expectReplayed(4, 5);

@@ -25,7 +25,7 @@ class LeadershipTransferTest {
         try (var voters = TestVoters.start(directory, 3, LeadershipTransferTest::withLongElectionTimeouts)) {
             var leader = voters.awaitLeader();
             var follower = voters.anyJournalExcept(leader);
-            assertThat(follower.leaderCandidates()).as("asked of one that does not lead").isEmpty();
+            assertThat(follower.leaderCandidates()).as("candidates reported by a follower").isEmpty();
             get(follower.append(event("vm|a", 1, "1")));
             await().atMost(TestVoters.TIMEOUT).until(() -> voters.journal(leader).leaderCandidates().size() == 2);
             var successor =

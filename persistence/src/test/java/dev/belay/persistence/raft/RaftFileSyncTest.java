@@ -24,8 +24,8 @@ class RaftFileSyncTest {
     @Test
     void rewritesOnlyOpenSegment() throws IOException {
         var openSegment = writeFile("log_inprogress_7", "entries");
-        var closedSegment = writeFile("log_0-6", "older ones");
-        writeFile("again_log_inprogress_7", "half of it, from a start that was killed");
+        var closedSegment = writeFile("log_0-6", "older entries");
+        writeFile("again_log_inprogress_7", "partial copy left by a crash");
         var openSegmentKey = fileKey(openSegment);
         var closedSegmentKey = fileKey(closedSegment);
 

@@ -47,7 +47,7 @@ class RolledBackVoterTest {
                     .until(() -> Files.exists(voters.directory("b").resolve("was-set-back")));
             assertThat(voters.journal("b").voterProblem().orElseThrow()).contains("rolled back");
             assertThat(voters.journal("b").recordBoot(new ServerName("b"), UUID.randomUUID()))
-                    .as("joins no cluster with what it has")
+                    .as("a rolled-back node must not join a cluster")
                     .failsWithin(TestVoters.TIMEOUT);
             assertThat(voters.rolledBackNodes).containsExactly("b");
             voters.start("a");

@@ -91,11 +91,11 @@ class VoterChangeSimulationTest {
     void voterChangesCauseNoStaleReadsOrLostWrites() {
         int reads = 0;
         for (int seed = 0; seed < RUN_COUNT; seed++) {
-            assertThat(simulate(seed, Voter::configuration)).as("walk %d", seed).isEmpty();
+            assertThat(simulate(seed, Voter::configuration)).as("seed %d", seed).isEmpty();
             reads += completedReads;
         }
         assertThat(reads).isGreaterThan(RUN_COUNT);
-        assertThat(committedVoterSets).as("electorates that came to be").hasSizeGreaterThan(20);
+        assertThat(committedVoterSets).as("committed voter sets").hasSizeGreaterThan(20);
     }
 
     /** What the search is worth: it finds the mistake that this is all about. */
@@ -188,7 +188,7 @@ class VoterChangeSimulationTest {
         }
         voter.leaderTerm = term;
         if (!voter.writes().containsAll(acknowledgedWrites)) {
-            return Optional.of("%d leads and lacks a write".formatted(voterIndex));
+            return Optional.of("leader %d is missing an acknowledged write".formatted(voterIndex));
         }
         // As Ratis: the first entry of a leader names the voters again.
         append(voter, Optional.of(voter.configuration()));
@@ -219,7 +219,7 @@ class VoterChangeSimulationTest {
                                             new VoterConfiguration(
                                                     leader.log.size(), nextVoters, configuration.current()))));
             if (configuration.current().size() == 1 && !isElectable(voterIndex)) {
-                return Optional.of("who voted alone cannot lead again after a crash");
+                return Optional.of("the former sole voter cannot be reelected after a crash");
             }
         }
         return Optional.empty();

@@ -72,13 +72,13 @@ class VoterConfigurationTest {
             var step =
                     VoterChangePlanner.nextVoters(
                             VoterConfiguration.of(voters(current)), voters(to), id -> !deadVoters.contains(id));
-            assertThat(step).as("from %s by %s to %s without %s", from, current, to, deadVoters).isPresent();
+            assertThat(step).as("from %s via %s to %s with dead voters %s", from, current, to, deadVoters).isPresent();
             var next = step.get().keySet();
             long retainedCount = next.stream().filter(current::contains).count();
             long addedCount = next.size() - retainedCount;
             assertThat(addedCount).isLessThanOrEqualTo(1);
             assertThat(addedCount < retainedCount || (current.size() == 1 && next.size() == 2))
-                    .as("%s to %s, which Ratis refuses", current, next)
+                    .as("Ratis accepts the change from %s to %s", current, next)
                     .isTrue();
             current = new HashSet<>(next);
             steps++;

@@ -175,7 +175,7 @@ class WipedVoterTest {
             assertThatThrownBy(() -> get(voters.journal("a").readmit("b")))
                     .isInstanceOf(JournalException.Refused.class)
                     .hasMessageContaining("still has its copy");
-            assertThatThrownBy(() -> get(voters.journal("a").readmit("nobody")))
+            assertThatThrownBy(() -> get(voters.journal("a").readmit("unknown")))
                     .isInstanceOf(JournalException.Refused.class);
             write(voters.journal("b"), 1);
         }

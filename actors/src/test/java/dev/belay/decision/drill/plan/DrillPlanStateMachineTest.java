@@ -66,7 +66,7 @@ class DrillPlanStateMachineTest {
         createPlanAt("2026-10-10T12:00");
 
         assertThat(simulateDays(inBerlin("2026-10-10T12:00"), 60, Verdict.AS_FORECAST))
-                .as("also after summer time")
+                .as("same local time after daylight saving time ends")
                 .containsExactly(
                         "2026-10-11T03:00 alpha",
                         "2026-10-12T03:00 bravo",
@@ -145,7 +145,7 @@ class DrillPlanStateMachineTest {
                 List.of(
                         new TimeOfDay(24, 0, "UTC", false),
                         new TimeOfDay(3, 60, "UTC", false),
-                        new TimeOfDay(3, 0, "Europe/Entenhausen", false))) {
+                        new TimeOfDay(3, 0, "Europe/Nowhere", false))) {
             assertThat(submit(Instant.EPOCH, new DrillPlanInput.PlanDrills(Optional.of(invalidTime))))
                     .isInstanceOf(Rejected.class);
         }

@@ -153,7 +153,7 @@ class EvacuationPolicyTest {
                     .contains("beta: it is in maintenance", "belay server activate beta");
             assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of((Present) unpaired))).containsExactly(WEB);
             assertThat(stateAfter(afterSecondaryTerminates(unpaired, context), BOTH_UP, TICK))
-                    .as("activated again")
+                    .as("after beta is reactivated")
                     .isInstanceOf(Pairing.class);
         }
 
@@ -251,7 +251,7 @@ class EvacuationPolicyTest {
         @Test
         void reportsBlockedWhenNoServerHasCapacity() {
             var context = context(ALPHA_IN_MAINTENANCE, upServer(BETA, I1, MEMORY_MIB));
-            assertThat(stateAfter(UNPAIRED, context, TICK)).as("for its disks").isInstanceOf(Pairing.class);
+            assertThat(stateAfter(UNPAIRED, context, TICK)).as("the VM still reserves beta for a disk mirror").isInstanceOf(Pairing.class);
             var mirrored = lockstepVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA);
             var blocked = stateAfter(new Running(mirrored, ALPHA_REPLICA), context, TICK);
 
@@ -282,11 +282,11 @@ class EvacuationPolicyTest {
 
             var diskFull = List.of(new PlacementRefusal(BETA, "its disk is full", true));
             assertThat(evacuationStatus(new Running(lockstepVm().withSecondarySearch(1, diskFull), ALPHA_REPLICA), EVACUATING_ALPHA))
-                    .as("asked again after a pause")
+                    .as("beta is retried after a backoff")
                     .matches(VmEvacuationStatus::inProgress);
             var terminating = new Running(lockstepVm().withTerminatingReplica(BETA_REPLICA).withSecondarySearch(1, refusals), ALPHA_REPLICA);
             assertThat(evacuationStatus(terminating, EVACUATING_ALPHA))
-                    .as("its earlier copy on beta is being ended")
+                    .as("the previous replica on beta is terminating")
                     .matches(VmEvacuationStatus::inProgress);
         }
 
@@ -297,7 +297,7 @@ class EvacuationPolicyTest {
 
             assertThat(stateAfter(syncing, context, TICK)).isInstanceOf(GoingSolo.class);
             assertThat(stateAfter(syncing, EVACUATING_ALPHA, TICK))
-                    .as("its way off alpha")
+                    .as("the sync is needed to leave alpha")
                     .isEqualTo(syncing);
         }
 
@@ -359,7 +359,7 @@ class EvacuationPolicyTest {
                                     syncing,
                                     EVACUATING_ALPHA,
                                     new VmInput.SyncCompleted(ALPHA_REPLICA, BETA_REPLICA, List.of())))
-                    .as("its guest stands still")
+                    .as("short timeout while the guest is paused")
                     .containsExactly(
                             new VmAction.AwaitSync(BETA_REPLICA, ALPHA_REPLICA),
                             new VmAction.ScheduleSyncTimeout(Duration.ofSeconds(10), E8));
@@ -418,7 +418,7 @@ class EvacuationPolicyTest {
             var failedOnce = new Running(enabledVm().with(E8).withSecondarySearch(1, refusals), ALPHA_REPLICA);
             assertThat(evacuationStatus(failedOnce, EVACUATING_ALPHA)).matches(VmEvacuationStatus::inProgress);
             assertThat(stateAfter(failedRepeatedly, EVACUATING_ALPHA_WITH_RESTART, TICK))
-                    .as("as the operator wished")
+                    .as("the operator allowed restarts")
                     .isInstanceOf(Stopping.class);
         }
 
@@ -454,12 +454,12 @@ class EvacuationPolicyTest {
         @Test
         void restartsElsewhereWhenRestartIsAllowed() {
             assertThat(actions(RUNNING, RESTART_ALLOWED, TICK))
-                    .as("as its guest likes")
+                    .as("graceful shutdown")
                     .containsExactly(new VmAction.StopReplica(ALPHA_REPLICA, false));
             var stopping = stateAfter(RUNNING, RESTART_ALLOWED, TICK);
             assertThat(stopping).isInstanceOf(Stopping.class);
             assertThat(VmPriority.memoryClaim(stopping, Optional.empty()))
-                    .as("the room is promised to it")
+                    .as("the VM claims memory for its restart")
                     .isPresent();
 
             var placing =
@@ -472,7 +472,7 @@ class EvacuationPolicyTest {
                             Placing.class,
                             p -> {
                                 assertThat(p.candidate()).isEqualTo(BETA);
-                                assertThat(p.vm().failures()).as("no failure").isZero();
+                                assertThat(p.vm().failures()).as("the restart does not count as a failure").isZero();
                             });
         }
 
@@ -523,7 +523,7 @@ class EvacuationPolicyTest {
                     .matches(status -> !status.inProgress())
                     .matches(status -> status.reason().contains("Failed 4 times"));
             assertThat(evacuationStatuses(new Waiting(enabledVm(), List.of()), RESTART_ALLOWED))
-                    .as("one that never was there")
+                    .as("a VM that never ran on alpha")
                     .isEmpty();
         }
 

@@ -89,14 +89,14 @@ class FailoverCandidatesTest {
                 .containsExactly(WEB);
         assertThat(candidates(BETA, new VmState.Stopped(Samples.vm(DesiredState.STOPPED)))).isEmpty();
         assertThat(candidates(BETA, new Running(mirroredVm().withUpToDateDisksOn(ALPHA), ALPHA_REPLICA)))
-                .as("its disks are not there")
+                .as("beta has no copy of the disks")
                 .isEmpty();
         assertThat(
                         candidates(
                                 BETA,
                                 new VmState.Lockstep(
                                         lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA, BETA_REPLICA)))
-                .as("it has it already")
+                .as("beta already runs the secondary")
                 .isEmpty();
     }
 

@@ -76,7 +76,7 @@ class LeaderTransferPolicyTest {
         var interrupted = almostStable.poll(ALPHA, List.of(server(ALPHA, 0), WITNESS));
         assertThat(interrupted.transferTo()).isEmpty();
         assertThat(interrupted.next().poll(ALPHA, List.of(server(ALPHA, 2), WITNESS)).transferTo())
-                .as("counted from the beginning")
+                .as("the count of stable polls restarts")
                 .isEmpty();
     }
 
@@ -94,7 +94,7 @@ class LeaderTransferPolicyTest {
         var reelected = pollAsFollower(afterTransfer, LeaderTransferPolicy.BASE_COOLDOWN_POLLS - 1);
         assertThat(countPollsUntilTransfer(reelected)).isEqualTo(1 + LeaderTransferPolicy.MIN_STABLE_POLLS);
         assertThat(countPollsUntilTransfer(pollAsFollower(afterTransfer, 5)))
-                .as("it came back at once")
+                .as("leadership returned quickly")
                 .isEqualTo(LeaderTransferPolicy.BASE_COOLDOWN_POLLS - 5 + LeaderTransferPolicy.MIN_STABLE_POLLS);
         assertThat(countPollsUntilTransfer(pollAsFollower(afterTransfer, LeaderTransferPolicy.BASE_COOLDOWN_POLLS)))
                 .isEqualTo(LeaderTransferPolicy.MIN_STABLE_POLLS);
@@ -182,7 +182,7 @@ class LeaderTransferPolicyTest {
 
         var standalone = new VmState.Running(enabledVm(), ALPHA_REPLICA);
         assertThat(LeaderTransferPolicy.failureCost(ALPHA, List.of(standalone), false))
-                .as("a VM at level RESTART waits for the lease anyway")
+                .as("without lockstep, a failover waits for lease expiry anyway")
                 .isZero();
     }
 }

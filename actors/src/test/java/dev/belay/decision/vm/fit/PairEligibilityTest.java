@@ -231,15 +231,15 @@ class PairEligibilityTest {
 
     @Test
     void rejectsTargetWithUnverifiedQemu() {
-        assertThat(refusalExplanation(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 8192, unverifiedQemu("it broke"))))
-                .contains("beta: it broke");
+        assertThat(refusalExplanation(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 8192, unverifiedQemu("self-test failed"))))
+                .contains("beta: self-test failed");
     }
 
     /** One that waits for the word of its own server asks nobody else for memory. */
     @Test
     void rejectsSourceWithUnverifiedQemu() {
-        assertThat(refusalExplanation(upServer(ALPHA, I2, 8192, unverifiedQemu("it broke")), upServer(BETA, I1, 8192)))
-                .contains("alpha: the VM is running there, but it broke");
+        assertThat(refusalExplanation(upServer(ALPHA, I2, 8192, unverifiedQemu("self-test failed")), upServer(BETA, I1, 8192)))
+                .contains("alpha: the VM is running there, but self-test failed");
     }
 
     @Test
@@ -258,13 +258,13 @@ class PairEligibilityTest {
                         Optional.empty(),
                         Optional.empty());
         assertThat(onTick(RUNNING, upServer(ALPHA, I2, 8192), initializing))
-                .as("with nothing but words")
+                .as("records the reason but takes no action")
                 .isInstanceOfSatisfying(
                         Accepted.class, accepted -> assertThat(accepted.actions()).isEmpty());
         assertThat(refusalExplanation(upServer(ALPHA, I2, 8192), initializing))
                 .contains("beta: the server has not reported its QEMU version");
         var view = context(upServer(ALPHA, I2, 8192), initializing).view();
-        assertThat(view.isAnotherServerInitializing(ALPHA)).as("a server that is shut down waits for it").isTrue();
+        assertThat(view.isAnotherServerInitializing(ALPHA)).as("a shutdown of alpha waits for beta").isTrue();
         assertThat(view.isAnotherServerInitializing(BETA)).isFalse();
     }
 

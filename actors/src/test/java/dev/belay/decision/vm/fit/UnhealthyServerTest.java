@@ -67,7 +67,7 @@ class UnhealthyServerTest {
     private static final Component FAILED_MEMORY =
             new Component(Kind.MEMORY, "mc0", Health.FAILED, "errors: 1");
     private static final Component OVERHEATING =
-            new Component(Kind.TEMPERATURE, "nvme0", Health.DEGRADED, "it has 90 °C");
+            new Component(Kind.TEMPERATURE, "nvme0", Health.DEGRADED, "90 °C");
 
     private static final ServerView UNHEALTHY_ALPHA = withComponents(upServer(ALPHA, I2, 8192), FAILED_MEMORY);
     private static final ServerView HEALTHY_BETA = upServer(BETA, I1, 4096);
@@ -134,10 +134,10 @@ class UnhealthyServerTest {
                                 assertThat(s.vm().secondarySearch().refusals())
                                         .singleElement()
                                         .matches(refusal -> refusal.reason().contains("also unhealthy")));
-        assertThat(VmStateMachine.decide(state, context, TICK).toString()).doesNotContain("NoPartnerFound");
+        assertThat(VmStateMachine.decide(state, context, TICK).toString()).doesNotContain("NoPeerFound");
         assertThat(VmExplanation.of(state, context.view())).contains("The VM stays");
         assertThat(stateAfter(RUNNING, context(UNHEALTHY_ALPHA, withComponents(HEALTHY_BETA, OVERHEATING)), TICK))
-                .as("hot is better than without memory")
+                .as("overheating is less severe than failed memory")
                 .isInstanceOf(Pairing.class);
     }
 
@@ -198,8 +198,8 @@ class UnhealthyServerTest {
         var context = context(withComponents(upServer(ALPHA, I2, 8192), degradedDrive, FAILED_MEMORY), HEALTHY_BETA);
 
         var reserving = (Pairing) stateAfter(mirrored, context, TICK);
-        assertThat(reserving.vm().upToDateServers()).as("both are whole still").containsExactly(ALPHA, BETA);
-        assertThat(stateAfter(reserving, context, new VmInput.ReservationRefused(BETA, E8, "no room")))
+        assertThat(reserving.vm().upToDateServers()).as("both copies are still up to date").containsExactly(ALPHA, BETA);
+        assertThat(stateAfter(reserving, context, new VmInput.ReservationRefused(BETA, E8, "not enough memory")))
                 .isInstanceOfSatisfying(Running.class, s -> assertThat(s.vm().diskLender()).isEmpty());
         assertThat(stateAfter(reserving, context, new VmInput.Reserved(BETA, BETA_REPLICA.incarnation(), E8)))
                 .isInstanceOfSatisfying(
@@ -207,7 +207,7 @@ class UnhealthyServerTest {
         var bothDrivesDegraded = context(withComponents(upServer(ALPHA, I2, 8192), degradedDrive), withComponents(HEALTHY_BETA, degradedDrive));
         assertThat(VmStateMachine.decide(mirrored, bothDrivesDegraded, TICK)).isInstanceOf(Ignored.class);
         assertThat(stateAfter(mirrored, ONLY_BETA_HEALTHY, TICK))
-                .as("its disk is well")
+                .as("alpha's drive is healthy")
                 .isNotEqualTo(mirrored);
     }
 
@@ -216,21 +216,21 @@ class UnhealthyServerTest {
     void secondaryWithFailedDiskLosesToHealthyPrimary() {
         var failedDisk = new Component(Kind.DISK, "/srv", Health.FAILED, "it is read-only");
         var alpha = upServer(ALPHA, I2, 8192);
-        var primaryClaim = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "their exchange broke off");
-        var secondaryClaim = new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "their exchange broke off");
+        var primaryClaim = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "connection lost");
+        var secondaryClaim = new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "connection lost");
 
         var betaDiskFailed = context(alpha, withComponents(HEALTHY_BETA, failedDisk));
         assertThat(VmStateMachine.decide(LOCKSTEP, betaDiskFailed, secondaryClaim)).isInstanceOf(Ignored.class);
         assertThat(winner(betaDiskFailed, primaryClaim)).isEqualTo(ALPHA_REPLICA);
 
         assertThat(winner(context(downServer(ALPHA, I2), withComponents(HEALTHY_BETA, failedDisk)), secondaryClaim))
-                .as("nobody else is there")
+                .as("the primary's server is down")
                 .isEqualTo(BETA_REPLICA);
         assertThat(winner(context(withComponents(alpha, failedDisk), withComponents(HEALTHY_BETA, failedDisk)), secondaryClaim))
-                .as("the other one is as badly off")
+                .as("both disks have failed")
                 .isEqualTo(BETA_REPLICA);
         assertThat(winner(context(withComponents(alpha, failedDisk), HEALTHY_BETA), primaryClaim))
-                .as("its guest may be mute for it")
+                .as("the primary's claim is granted because its output may be blocked")
                 .isEqualTo(ALPHA_REPLICA);
     }
 
@@ -259,7 +259,7 @@ class UnhealthyServerTest {
                 .isInstanceOfSatisfying(
                         Placing.class, s -> assertThat(s.candidate()).isEqualTo(BETA));
         assertThat(stateAfter(backingOff, context(UNHEALTHY_ALPHA), backOffElapsed))
-                .as("nowhere else")
+                .as("no other server is available")
                 .isInstanceOf(VmState.Starting.class);
     }
 
@@ -270,7 +270,7 @@ class UnhealthyServerTest {
                 .isInstanceOfSatisfying(
                         Placing.class, s -> assertThat(s.candidate()).isEqualTo(BETA));
         assertThat(stateAfter(waiting, context(UNHEALTHY_ALPHA), TICK))
-                .as("it is better than none")
+                .as("an unhealthy server is better than none")
                 .isInstanceOfSatisfying(
                         Placing.class, s -> assertThat(s.candidate()).isEqualTo(ALPHA));
     }
@@ -285,7 +285,7 @@ class UnhealthyServerTest {
     @ParameterizedTest
     @EnumSource(Kind.class)
     void considersOnlyComponentsThatVmUses(Kind kind) {
-        var component = new Component(kind, "br0", Health.FAILED, "why");
+        var component = new Component(kind, "br0", Health.FAILED, "reason");
         var server = withComponents(upServer(GAMMA, I1, 4096), component);
         assertThat(server.worstUnhealthyComponent(spec(DiskKind.SHARED, "br1")).isPresent())
                 .isEqualTo(kind == Kind.MEMORY || kind == Kind.TEMPERATURE || kind == Kind.DRIVE);

@@ -65,7 +65,7 @@ class UnreachablePairsTest {
 
     private static VmInput fenceProved(RunRight runRight, FencingProof.Kind kind) {
         return new VmInput.FenceProved(
-                runRight.server(), runRight.incarnation(), new FencingProof(kind, "so", Instant.EPOCH));
+                runRight.server(), runRight.incarnation(), new FencingProof(kind, "detail", Instant.EPOCH));
     }
 
     private static VmState stateAfter(VmState state, VmInput input) {
@@ -195,10 +195,10 @@ class UnreachablePairsTest {
                         Optional.empty());
         assertThat(UnreachablePairs.hostsOnlyUnreachablePairs(serverWithBothVms, vm -> vm.equals(db) ? mirrored : PAIR, SECONDARY::equals))
                 .isTrue();
-        assertThat(hostsOnlyUnreachablePairs(mirrored, _ -> true)).as("nothing but a mirror").isFalse();
+        assertThat(hostsOnlyUnreachablePairs(mirrored, _ -> true)).as("the server hosts only a mirror").isFalse();
         var runningOnAlpha = new VmState.Running(VM.with(ProtectionLevel.RESTART).withMirror(dbOnGamma), dbOnAlpha);
         assertThat(UnreachablePairs.hostsOnlyUnreachablePairs(serverWithBothVms, vm -> vm.equals(db) ? runningOnAlpha : PAIR, SECONDARY::equals))
-                .as("a VM that can start from its mirror elsewhere is one")
+                .as("a VM that can restart from its mirror justifies fencing")
                 .isFalse();
     }
 

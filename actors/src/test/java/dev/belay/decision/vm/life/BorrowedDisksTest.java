@@ -98,11 +98,11 @@ class BorrowedDisksTest {
 
     @Test
     void borrowsMirrorDisksWhenLocalDiskStalls() {
-        assertThat(stateAfter(MIRRORED, new VmInput.DiskStalled(ALPHA_REPLICA, "no answer")))
+        assertThat(stateAfter(MIRRORED, new VmInput.DiskStalled(ALPHA_REPLICA, "timed out")))
                 .isEqualTo(borrowingState());
         // The guest may go on when it answers; there is nothing else for it.
         assertIgnored(
-                new Running(mirroredVm(), ALPHA_REPLICA), BOTH_UP, new VmInput.DiskStalled(ALPHA_REPLICA, "no answer"));
+                new Running(mirroredVm(), ALPHA_REPLICA), BOTH_UP, new VmInput.DiskStalled(ALPHA_REPLICA, "timed out"));
     }
 
     @Test
@@ -166,8 +166,8 @@ class BorrowedDisksTest {
         for (var state : List.of(borrowingState(), migratingState())) {
             for (var loss :
                     List.of(
-                            new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "silent"),
-                            new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "oops"))) {
+                            new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "no heartbeat"),
+                            new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed"))) {
                 var stopping = (Stopping) stateAfter(state, loss);
                 assertThat(stopping.vm().upToDateServers()).containsExactly(BETA);
                 var next = stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "killed"));

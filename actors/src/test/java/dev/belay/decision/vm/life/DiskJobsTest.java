@@ -102,7 +102,7 @@ class DiskJobsTest {
         for (var failure :
                 List.of(
                         new VmInput.FenceProved(ALPHA, I2, PROOF),
-                        new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "silent"))) {
+                        new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "no heartbeat"))) {
             assertThat(stateAfter(MIRRORED, BOTH_UP, BEGIN_JOB, failure))
                     .isEqualTo(stateAfter(MIRRORED, BOTH_UP, failure))
                     .isNotEqualTo(MIRRORED);

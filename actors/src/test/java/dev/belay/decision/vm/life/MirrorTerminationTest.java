@@ -36,7 +36,7 @@ class MirrorTerminationTest {
     private static final VmInput FENCE_PROVED =
             new VmInput.FenceProved(ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation(), PROOF);
     private static final VmInput MIRROR_TERMINATED =
-            new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, "as ordered");
+            new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, "as requested");
 
     private static Accepted<VmEvent, VmAction> assertAccepted(VmState state, VmDecisionContext context, VmInput input) {
         var decision = VmStateMachine.decide(state, context, input);

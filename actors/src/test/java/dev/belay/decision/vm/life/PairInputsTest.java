@@ -92,10 +92,10 @@ class PairInputsTest {
 
     private static List<VmInput> failuresOf(RunRight runRight) {
         return List.of(
-                new VmInput.ReplicaGone(runRight, Cause.DIED, "oops"),
-                new VmInput.ReplicaStartFailed(runRight, "oops", true, false),
+                new VmInput.ReplicaGone(runRight, Cause.DIED, "error"),
+                new VmInput.ReplicaStartFailed(runRight, "error", true, false),
                 new VmInput.DiskFailed(runRight, "root", "EIO"),
-                new VmInput.ReplicaHung(runRight, "oops"),
+                new VmInput.ReplicaHung(runRight, "error"),
                 serverLost(runRight));
     }
 
@@ -154,7 +154,7 @@ class PairInputsTest {
 
         @Test
         void releasesSecondaryReservationWhenPrimaryDies() {
-            assertThat(assertAccepted(PAIRING, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "oops")).actions())
+            assertThat(assertAccepted(PAIRING, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "error")).actions())
                     .containsExactly(
                             new VmAction.StartReplica(runRight(E8, ALPHA, I2), PAIR_SPEC, DiskHistory.HAS_RUN),
                             new VmAction.Release(BETA, E8));
@@ -172,18 +172,18 @@ class PairInputsTest {
         void primaryWinsWhenEitherReplicaReportsPeerLoss() {
             for (var peerLost :
                     List.of(
-                            new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "silent"),
-                            new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "silent"))) {
+                            new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "no heartbeat"),
+                            new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no heartbeat"))) {
                 assertThat(assertAccepted(SYNCING, peerLost).actions())
                         .containsExactly(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
             }
-            assertIgnored(SYNCING, new VmInput.PeerLost(STALE_RUN_RIGHT, BETA_REPLICA, "silent"));
-            assertIgnored(SYNCING, new VmInput.PeerLost(BETA_REPLICA, STALE_RUN_RIGHT, "silent"));
+            assertIgnored(SYNCING, new VmInput.PeerLost(STALE_RUN_RIGHT, BETA_REPLICA, "no heartbeat"));
+            assertIgnored(SYNCING, new VmInput.PeerLost(BETA_REPLICA, STALE_RUN_RIGHT, "no heartbeat"));
         }
 
         @Test
         void killsSecondaryAndRestartsWhenPrimaryDies() {
-            assertThat(assertAccepted(SYNCING, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "oops")).actions())
+            assertThat(assertAccepted(SYNCING, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "error")).actions())
                     .containsExactly(
                             KILL_SECONDARY, new VmAction.StartReplica(NEXT_RUN_RIGHT, PAIR_SPEC, DiskHistory.HAS_RUN));
         }
@@ -191,7 +191,7 @@ class PairInputsTest {
         /** Of one that runs alone nobody would hear it. */
         @Test
         void primaryGoesSoloWhenItHangsDuringSync() {
-            assertThat(assertAccepted(SYNCING, new VmInput.ReplicaHung(ALPHA_REPLICA, "no answer")).actions())
+            assertThat(assertAccepted(SYNCING, new VmInput.ReplicaHung(ALPHA_REPLICA, "timed out")).actions())
                     .containsExactly(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
         }
     }

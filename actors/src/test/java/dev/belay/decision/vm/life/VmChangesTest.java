@@ -502,7 +502,7 @@ class VmChangesTest {
         assertThat(vmAfterChange(stopped, spec.withPriority(7)).spec().priority()).isEqualTo(7);
         assertThat(vmAfterChange(stopped, edited).spec()).isEqualTo(edited);
         assertThat(stateAfter(stopped, new VmInput.Start()))
-                .as("before any trial start")
+                .as("the VM waits until a server has passed a trial start")
                 .isInstanceOf(Waiting.class);
     }
 }

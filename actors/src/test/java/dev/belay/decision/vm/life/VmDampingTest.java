@@ -178,7 +178,7 @@ class VmDampingTest {
                             "beta: automatic failover",
                             "until 2026-11-01T12:30:00Z by ada: new switch");
             assertThat(stateAfter(state, BOTH_UP, new VmInput.Tick()))
-                    .as("armed again")
+                    .as("after failover is rearmed")
                     .isInstanceOf(Placing.class);
         }
 
@@ -379,7 +379,7 @@ class VmDampingTest {
         @Test
         void memoryClaimExcludesServersThatRefusedOrHaveOutdatedDisks() {
             var refusals =
-                    List.of(new PlacementRefusal(BETA, "full", true), new PlacementRefusal(ALPHA, "silent", false));
+                    List.of(new PlacementRefusal(BETA, "full", true), new PlacementRefusal(ALPHA, "unreachable", false));
 
             assertThat(VmPriority.memoryClaim(new Waiting(enabledVm(), refusals), Optional.empty()))
                     .hasValue(memoryClaim("web", 0, MEMORY_MIB, BETA));

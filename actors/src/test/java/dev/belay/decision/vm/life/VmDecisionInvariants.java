@@ -35,17 +35,17 @@ public final class VmDecisionInvariants {
                 case VmEvent.RunRightGranted(_, var runRight) -> {
                     var upToDate = upToDateServers(stateBeforeEvent);
                     assertThat(upToDate.isEmpty() || upToDate.contains(runRight.server()))
-                            .as("%s finds its newest bytes on %s", runRight, upToDate)
+                            .as("%s is on a server with up-to-date disks: %s", runRight, upToDate)
                             .isTrue();
-                    assertThat(activeRunRight).as("a right is out while %s is granted", runRight).isEmpty();
-                    assertThat(runRight.epoch()).as("one more").isEqualTo(epochBeforeEvent.next());
+                    assertThat(activeRunRight).as("no other run right may be active when %s is granted", runRight).isEmpty();
+                    assertThat(runRight.epoch()).as("the epoch increases by one").isEqualTo(epochBeforeEvent.next());
                     assertThat(VmStateMachine.lastEpoch(state)).isEqualTo(runRight.epoch());
                     activeRunRight = Optional.of(runRight);
                     grantedRunRight = activeRunRight;
                 }
                 case VmEvent.ReplicaEnded(_, var runRight, _, _) -> {
                     assertThat(activeRunRight).contains(runRight);
-                    assertThat(isTerminationReport(input, runRight)).as("%s ends %s", input, runRight).isTrue();
+                    assertThat(isTerminationReport(input, runRight)).as("%s must show that %s has terminated", input, runRight).isTrue();
                     assertOtherCopiesOutdated(state, stateBeforeEvent, runRight);
                     activeRunRight = Optional.empty();
                 }
@@ -86,7 +86,7 @@ public final class VmDecisionInvariants {
                 }
                 case VmEvent.PairGranted(_, var primary, var secondary) -> {
                     assertThat(VmStateMachine.vm(state).isGrowing() && diskLender(stateBeforeEvent).isEmpty())
-                            .as("a second copy of disks that still have to grow")
+                            .as("no second disk copy may be created during a resize")
                             .isFalse();
                     assertThat(activeRunRight).contains(primary);
                     // Or it follows its disks to the one that lends them.
@@ -142,7 +142,7 @@ public final class VmDecisionInvariants {
                 }
                 case VmEvent.SoloGranted(_, var winner, var loser, _)
                         when mirror(stateBeforeEvent).isPresent() -> {
-                    assertThat(activeRunRight).as("only what writes goes on").contains(winner);
+                    assertThat(activeRunRight).as("only the replica that runs the guest can win").contains(winner);
                     assertThat(mirror(stateBeforeEvent)).contains(loser);
                     assertThat(upToDateServers(state)).isEqualTo(Set.of(winner.server()));
                     assertThat(VmStateMachine.vm(state).terminatingReplicas()).contains(loser);
@@ -176,14 +176,14 @@ public final class VmDecisionInvariants {
                                                     || isSuperseded(input, runRight)
                                                     || input instanceof VmInput.ServerLost
                                                     || input instanceof VmInput.FenceProved)
-                            .as("%s ends %s", input, runRight)
+                            .as("%s must show that %s has terminated", input, runRight)
                             .isTrue();
                 }
                 case VmEvent.VmReverted _ -> {
                     assertThat(activeRunRight).isEmpty();
                     assertThat(upToDateServers(state)).isEmpty();
                     assertThat(VmStateMachine.vm(state).diskHistory().owns(epochBeforeEvent))
-                            .as("an old copy still counts")
+                            .as("a reverted VM must not own an old disk copy")
                             .isFalse();
                 }
                 case VmEvent.DiskGrowthEnded _ -> assertThat(upToDateServers(state)).hasSize(1);
@@ -191,13 +191,13 @@ public final class VmDecisionInvariants {
                     assertThat(report.steps()).isNotEmpty();
                     boolean stopRequested = report.steps().getLast().description().startsWith("stop requested");
                     assertThat(report.endedAt().isPresent() && report.to().isPresent())
-                            .as("an end: it runs again, or is not wanted any more: %s", report)
+                            .as("a failover ends with a restart or a stop request: %s", report)
                             .isNotEqualTo(stopRequested);
                 }
                 default -> assertThat(VmStateMachine.lastEpoch(state)).as("%s", event).isEqualTo(epochBeforeEvent);
             }
             assertThat(RunRights.current(state))
-                    .as("the right that is out after %s", event)
+                    .as("the active run right after %s", event)
                     .isEqualTo(activeRunRight);
             if (state instanceof VmState.Present present) {
                 assertThat(
@@ -209,10 +209,10 @@ public final class VmDecisionInvariants {
                                         || (present instanceof VmState.Syncing
                                                 && diskLender(present).isPresent())
                                         || present instanceof VmState.Waiting)
-                        .as("nothing writes to a mirror: %s", state)
+                        .as("this state must not have a mirror: %s", state)
                         .isTrue();
                 assertThat(present.vm().terminatingReplicas())
-                        .as("what lost never comes back: %s", state)
+                        .as("a terminating replica never becomes active again: %s", state)
                         .noneMatch(runRight ->
                                 RunRights.current(present).filter(runRight::equals).isPresent()
                                         || RunRights.secondary(present)
@@ -221,7 +221,7 @@ public final class VmDecisionInvariants {
             }
         }
         assertThat(mirror(state).isEmpty() || RunRights.current(state).isPresent())
-                .as("a mirror of what runs: %s", state)
+                .as("a mirror requires an active run right: %s", state)
                 .isTrue();
         for (var action : decision.actions()) {
             switch (action) {
@@ -256,7 +256,7 @@ public final class VmDecisionInvariants {
                 default -> {}
             }
         }
-        assertThat(applyEvents(initialState, decision.events())).as("replay").isEqualTo(state);
+        assertThat(applyEvents(initialState, decision.events())).as("state after replaying the events").isEqualTo(state);
     }
 
     /**
@@ -271,7 +271,7 @@ public final class VmDecisionInvariants {
                                     mirror(before).stream())
                             .map(RunRight::server)
                             .collect(Collectors.toSet());
-            assertThat(upToDateServers(state)).as("%s may have written", runRight).isEqualTo(expected);
+            assertThat(upToDateServers(state)).as("up-to-date servers after %s may have written", runRight).isEqualTo(expected);
         }
     }
 

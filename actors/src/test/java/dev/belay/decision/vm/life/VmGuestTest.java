@@ -95,8 +95,8 @@ class VmGuestTest {
             var starting = stateAfter(new Running(vmThatRestartsOnPowerOff(), ALPHA_REPLICA), POWERED_OFF);
 
             assertThat(starting).isInstanceOf(Starting.class);
-            assertThat(VmStateMachine.vm(starting).failoverCount()).as("nothing failed").isZero();
-            assertThat(VmStateMachine.vm(starting).failures()).as("for the pauses").isEqualTo(1);
+            assertThat(VmStateMachine.vm(starting).failoverCount()).as("a power-off is not a failover").isZero();
+            assertThat(VmStateMachine.vm(starting).failures()).as("a power-off still increases the restart backoff").isEqualTo(1);
         }
 
         @Test
@@ -129,7 +129,7 @@ class VmGuestTest {
 
     @Nested
     class WhenGuestIsUnhealthy {
-        private static final Optional<String> PROBLEM = Optional.of("its disk 'data' has no room");
+        private static final Optional<String> PROBLEM = Optional.of("disk 'data' is full");
 
         @Test
         void recordsProblemOnceAndClearsItOnRecovery() {
@@ -138,7 +138,7 @@ class VmGuestTest {
 
             assertThat(unhealthy).isInstanceOf(Running.class);
             assertThat(VmExplanation.of(unhealthy, BOTH_UP.view()))
-                    .startsWith("Since " + AT + ": its disk 'data' has no room. Running on");
+                    .startsWith("Since " + AT + ": disk 'data' is full. Running on");
             assertThat(VmExplanation.protection(RUNNING, BOTH_UP.view()))
                     .isEqualTo(VmExplanation.Protection.PROTECTED);
             assertThat(VmExplanation.protection(unhealthy, BOTH_UP.view()))
@@ -159,7 +159,7 @@ class VmGuestTest {
 
         @Test
         void reportsKillAfterShutdownTimeout() {
-            var killReason = "killed after 600 s: its guest had not switched itself off";
+            var killReason = "killed after 600 s: the guest did not power off";
             var stopping = stateAfter(RUNNING, new VmInput.Stop(false));
             var withProblem = stateAfter(stopping, new VmInput.GuestHealthReported(ALPHA_REPLICA, Optional.of(killReason)));
             var decision = assertAccepted(withProblem, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, killReason));

@@ -246,7 +246,7 @@ class VmLockstepTest {
                             VmStateMachine.decide(
                                     new Lockstep(vm, ALPHA_REPLICA, newSecondary),
                                     BOTH_UP,
-                                    new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "silent")))
+                                    new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "no heartbeat")))
                     .isInstanceOf(Ignored.class);
         }
 
@@ -261,10 +261,10 @@ class VmLockstepTest {
             assertThat(VmStateMachine.decide(SYNCING, BOTH_UP, syncAdvanced(SyncStage.DISKS, 9)))
                     .isInstanceOf(Ignored.class);
             assertThat(VmStateMachine.decide(syncingDisks, BOTH_UP, syncAdvanced(SyncStage.DISKS, 100)))
-                    .as("the next stage begins at once")
+                    .as("completion is not recorded, because the next stage follows immediately")
                     .isInstanceOf(Ignored.class);
             assertThat(VmStateMachine.decide(enteringLockstep, BOTH_UP, syncAdvanced(SyncStage.LOCKSTEP, 50)))
-                    .as("the guest is paused")
+                    .as("progress is not recorded while the guest is paused")
                     .isInstanceOf(Ignored.class);
         }
 
@@ -274,14 +274,14 @@ class VmLockstepTest {
 
         @Test
         void retriesFailedSyncAfterBackoff() {
-            var state = stateAfter(SYNCING, new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "no room"));
+            var state = stateAfter(SYNCING, new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "disk full"));
             assertThat(state).isInstanceOf(Running.class);
             assertThat(VmStateMachine.decide(state, BOTH_UP, new VmInput.Tick()))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(),
                                     List.of(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), E8))));
-            assertThat(VmExplanation.of(state, BOTH_UP.view())).contains("beta: no room");
+            assertThat(VmExplanation.of(state, BOTH_UP.view())).contains("beta: disk full");
             // What is left of the last one is ended first.
             assertThat(stateAfter(state, new VmInput.BackOffElapsed(E8))).isInstanceOf(Running.class);
             var cleanedUp = stateAfter(state, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
@@ -321,7 +321,7 @@ class VmLockstepTest {
                                     SYNCING,
                                     threeServers,
                                     new VmInput.ReplicaStartFailed(
-                                            BETA_REPLICA, "cannot", true, true)),
+                                            BETA_REPLICA, "no image", true, true)),
                             threeServers,
                             new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(stateAfter(state, threeServers, new VmInput.BackOffElapsed(E8)))
@@ -333,7 +333,7 @@ class VmLockstepTest {
         @Test
         void primaryGoesSoloWhenSecondaryDiesDuringSync() {
             var decision =
-                    assertAccepted(SYNCING, BOTH_UP, new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "oops"));
+                    assertAccepted(SYNCING, BOTH_UP, new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed"));
             assertThat(decision.actions()).contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
             var state = (GoingSolo) applyEvents(SYNCING, decision.events());
             assertThat(state.winner()).isEqualTo(ALPHA_REPLICA);
@@ -386,7 +386,7 @@ class VmLockstepTest {
         void explainsWhyNoServerIsEligible() {
             var lowMemory = context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 2047));
             assertThat(stateAfter(RUNNING, lowMemory, new VmInput.Tick()))
-                    .as("for its disks meanwhile")
+                    .as("falls back to a mirror")
                     .isInstanceOf(Pairing.class);
             var mirrored = RUNNING.vm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA);
             var state = stateAfter(new Running(mirrored, ALPHA_REPLICA), lowMemory, new VmInput.Tick());
@@ -402,7 +402,7 @@ class VmLockstepTest {
         @Test
         void secondaryTakesOverWhenPrimaryDies() {
             var decision =
-                    assertAccepted(LOCKSTEP, BOTH_UP, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "oops"));
+                    assertAccepted(LOCKSTEP, BOTH_UP, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "crashed"));
             assertThat(decision.actions())
                     .startsWith(new VmAction.GoSolo(BETA_REPLICA, ALPHA_REPLICA))
                     .contains(KILL_PRIMARY);
@@ -430,20 +430,20 @@ class VmLockstepTest {
 
         @Test
         void primaryGoesSoloWhenSecondaryHangs() {
-            assertThat(stateAfter(LOCKSTEP, new VmInput.ReplicaHung(BETA_REPLICA, "no answer")))
+            assertThat(stateAfter(LOCKSTEP, new VmInput.ReplicaHung(BETA_REPLICA, "timed out")))
                     .isInstanceOfSatisfying(
                             GoingSolo.class, solo -> assertThat(solo.winner()).isEqualTo(ALPHA_REPLICA));
         }
 
         @Test
         void firstReplicaToReportPeerLossWins() {
-            var solo = stateAfter(LOCKSTEP, new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "silent"));
+            var solo = stateAfter(LOCKSTEP, new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no heartbeat"));
             assertThat(((GoingSolo) solo).winner()).isEqualTo(BETA_REPLICA);
             assertThat(
                             VmStateMachine.decide(
                                     solo,
                                     BOTH_UP,
-                                    new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "silent")))
+                                    new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "no heartbeat")))
                     .isInstanceOf(Ignored.class);
         }
 
@@ -489,14 +489,14 @@ class VmLockstepTest {
         void winnerThatDiesRestartsFromItsOwnDisk() {
             var solo = stateAfter(LOCKSTEP, serverLost(ALPHA_REPLICA));
             var state =
-                    stateAfter(solo, ONLY_BETA_UP, new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "oops"));
+                    stateAfter(solo, ONLY_BETA_UP, new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed"));
             assertThat(RunRights.current(state).orElseThrow().server()).isEqualTo(BETA);
             assertThat(VmStateMachine.vm(state).upToDateServers()).containsExactly(BETA);
         }
 
         @Test
         void repeatsKillUntilLoserTerminates() {
-            var solo = stateAfter(LOCKSTEP, new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "silent"));
+            var solo = stateAfter(LOCKSTEP, new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no heartbeat"));
             assertThat(VmPendingActions.pendingActions(solo)).contains(KILL_PRIMARY);
             var loserTerminated = stateAfter(solo, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
             assertThat(VmPendingActions.pendingActions(loserTerminated)).doesNotContain(KILL_PRIMARY);
@@ -546,7 +546,7 @@ class VmLockstepTest {
                             solo -> assertThat(solo.winner()).isEqualTo(BETA_REPLICA));
             var oldSecondary = new RunRight(ALPHA_REPLICA.vm(), E7, BETA, I1);
             assertThat(VmStateMachine.decide(LOCKSTEP, BOTH_UP, new VmInput.HandOver(ALPHA_REPLICA, oldSecondary, true)))
-                    .as("held up on its way, of an earlier pair")
+                    .as("delayed handover of an earlier pair")
                     .isInstanceOf(Ignored.class);
         }
 
@@ -660,7 +660,7 @@ class VmLockstepTest {
             var state =
                     stateAfter(
                             starting,
-                            new VmInput.ReplicaStartFailed(ALPHA_REPLICA, "no answer", true, false));
+                            new VmInput.ReplicaStartFailed(ALPHA_REPLICA, "timed out", true, false));
             assertThat(VmStateMachine.vm(state).upToDateServers()).isEqualTo(Set.of(ALPHA));
             assertThat(state).isInstanceOf(VmState.Waiting.class);
         }
@@ -703,8 +703,8 @@ class VmLockstepTest {
             for (var state : List.of(starting, stopping)) {
                 for (var input :
                         List.of(
-                                new VmInput.ReplicaStartFailed(BETA_REPLICA, "no word", true, false),
-                                new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "oops"),
+                                new VmInput.ReplicaStartFailed(BETA_REPLICA, "timed out", true, false),
+                                new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed"),
                                 serverLost(BETA_REPLICA),
                                 new VmInput.FenceProved(BETA, I1, PROOF))) {
                     assertThat(VmStateMachine.vm(stateAfter(state, input)).upToDateServers())

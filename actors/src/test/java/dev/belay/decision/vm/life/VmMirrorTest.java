@@ -94,8 +94,8 @@ class VmMirrorTest {
     private static final VmAction GO_SOLO = new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA);
     private static final VmInput WRITE_MISSED =
             new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "a write did not reach both disks");
-    private static final VmInput MIRROR_DIED = new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "oops");
-    private static final VmInput PRIMARY_DIED = new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "oops");
+    private static final VmInput MIRROR_DIED = new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed");
+    private static final VmInput PRIMARY_DIED = new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "crashed");
 
     private static Accepted<VmEvent, VmAction> assertAccepted(VmState state, VmDecisionContext context, VmInput input) {
         var decision = VmStateMachine.decide(state, context, input);
@@ -185,7 +185,7 @@ class VmMirrorTest {
         @Test
         void qemuVersionsNeedNotMatch() {
             var unverified =
-                    new QemuInfo("9.2.0", "pc", "tcg", "max", Optional.of("lockstep is not proven"));
+                    new QemuInfo("9.2.0", "pc", "tcg", "max", Optional.of("self-test failed"));
             for (var qemu : List.of(Samples.OTHER_QEMU, unverified)) {
                 for (var context :
                         List.of(
@@ -199,7 +199,7 @@ class VmMirrorTest {
                                             context.view(),
                                             ALPHA_REPLICA,
                                             List.of()))
-                            .as("at level SYSTEM it does")
+                            .as("lockstep requires matching QEMU versions")
                             .isEmpty();
                 }
             }
@@ -448,7 +448,7 @@ class VmMirrorTest {
 
         @Test
         void dropsMirrorWhoseDiskHangs() {
-            assertMirrorDropped(new VmInput.ReplicaHung(BETA_REPLICA, "its disk"), BOTH_UP);
+            assertMirrorDropped(new VmInput.ReplicaHung(BETA_REPLICA, "disk timeout"), BOTH_UP);
         }
 
         @Test
@@ -498,7 +498,7 @@ class VmMirrorTest {
                 assertIgnored(MIRRORED, alphaUnreachable, input);
             }
             assertThat(VmPendingActions.pendingActions(MIRRORED))
-                    .as("and is asked again")
+                    .as("the mirror is checked again")
                     .contains(
                             new VmAction.CheckRunning(BETA_REPLICA, ProtectionLevel.RESTART),
                             new VmAction.CheckIncarnation(BETA, I1));
@@ -528,7 +528,7 @@ class VmMirrorTest {
             var oldMirror = runRight(E8, GAMMA, I1);
             var vm = mirroredVm().with(E8.next()).withMirror(runRight(E8.next(), BETA, I1));
             var state = new Running(vm.withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
-            assertThat(assertAccepted(state, BOTH_UP, new VmInput.PeerLost(ALPHA_REPLICA, oldMirror, "gone")))
+            assertThat(assertAccepted(state, BOTH_UP, new VmInput.PeerLost(ALPHA_REPLICA, oldMirror, "no connection")))
                     .isEqualTo(
                             Samples.accepted(List.of(), List.of(new VmAction.GoSolo(ALPHA_REPLICA, oldMirror))));
             assertIgnored(state, BOTH_UP, new VmInput.ReplicaGone(oldMirror, Cause.STOPPED, ""));
@@ -575,7 +575,7 @@ class VmMirrorTest {
         void fencedPrimaryNeverGoesSolo() {
             var failingOver = stateAfter(MIRRORED, ONLY_BETA_UP, serverLost(ALPHA_REPLICA));
             assertIgnored(failingOver, ONLY_BETA_UP, WRITE_MISSED);
-            assertIgnored(failingOver, ONLY_BETA_UP, new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "gone"));
+            assertIgnored(failingOver, ONLY_BETA_UP, new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no connection"));
         }
 
         /** Or a lease would be no proof for it, as for one that may live by another's word. */
@@ -759,7 +759,7 @@ class VmMirrorTest {
                             new VmAction.GoSolo(target, ALPHA_REPLICA),
                             new VmAction.StopReplica(ALPHA_REPLICA, true));
             var resuming = (GoingSolo) stateAfter(syncing, EVACUATING_ALPHA, confirmed);
-            assertThat(resuming.vm().upToDateServers()).as("the newest bytes").containsExactly(BETA);
+            assertThat(resuming.vm().upToDateServers()).as("servers with up-to-date disks").containsExactly(BETA);
             var migrated = (Present) stateAfter(resuming, EVACUATING_ALPHA, soloDone(target, ALPHA_REPLICA));
             assertThat(migrated)
                     .isInstanceOfSatisfying(
@@ -798,7 +798,7 @@ class VmMirrorTest {
         /** One pause, and the next try: no mirror in between. */
         @Test
         void retriesFailedMigration() {
-            var refusals = List.of(new PlacementRefusal(BETA, "it broke", true));
+            var refusals = List.of(new PlacementRefusal(BETA, "migration failed", true));
             var unmirrored = new Running(mirroredVm().with(E8).withSecondarySearch(1, refusals), ALPHA_REPLICA);
             assertThat(evacuationStatuses(unmirrored, EVACUATING_ALPHA, false)).allMatch(VmEvacuationStatus::inProgress);
             assertThat(assertAccepted(unmirrored, EVACUATING_ALPHA, new VmInput.BackOffElapsed(E8)).actions())

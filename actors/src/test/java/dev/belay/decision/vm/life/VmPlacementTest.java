@@ -90,7 +90,7 @@ class VmPlacementTest {
                         failingOver,
                         ONLY_BETA_UP,
                         new VmInput.FenceProved(
-                                ALPHA, I2, new FencingProof(FencingProof.Kind.LEASE, "over", AT)));
+                                ALPHA, I2, new FencingProof(FencingProof.Kind.LEASE, "lease expired", AT)));
 
         assertThat(fenced).isInstanceOf(Waiting.class);
         assertThat(VmExplanation.of(fenced, ONLY_BETA_UP.view()))

@@ -96,7 +96,7 @@ class VmRecoveryTest {
             assertThat(decide(runningAfterFailure, new VmInput.Stabilized(E7)).events())
                     .containsExactly(new VmEvent.VmStabilized(AT, E7));
             assertThat(VmStateMachine.decide(runningAfterFailure, BOTH_UP, new VmInput.Stabilized(E6)))
-                    .as("of an earlier run")
+                    .as("timer of an earlier epoch")
                     .isInstanceOf(Ignored.class);
         }
 

@@ -373,12 +373,12 @@ class VmStateMachineTest {
                             decide(
                                     stopping,
                                     new VmInput.ReplicaGone(
-                                            ALPHA_REPLICA, VmInput.Cause.STOPPED, "as ordered")))
+                                            ALPHA_REPLICA, VmInput.Cause.STOPPED, "as requested")))
                     .isEqualTo(
                             accepted(
                                     List.of(
                                             new VmEvent.ReplicaEnded(
-                                                    AT, ALPHA_REPLICA, "as ordered", false),
+                                                    AT, ALPHA_REPLICA, "as requested", false),
                                             new VmEvent.VmStopped(AT)),
                                     List.of(new VmAction.Release(ALPHA, E7))));
         }

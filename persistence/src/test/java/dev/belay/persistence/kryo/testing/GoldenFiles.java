@@ -54,7 +54,7 @@ public final class GoldenFiles {
             } else if (Files.exists(file)) {
                 compare(codec, manifest, file, sample, problems);
             } else if (codec.isUpcast(manifest)) {
-                problems.add(manifest + ": its file is gone, " + file);
+                problems.add(manifest + ": missing golden file for a legacy format: " + file);
             } else if (writeMissing) {
                 write(file, codec.toBytes(sample, manifest));
             } else {

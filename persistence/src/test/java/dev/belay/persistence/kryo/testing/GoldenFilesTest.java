@@ -17,14 +17,14 @@ class GoldenFilesTest {
     record EventV2(String name, String place) {}
 
     private static final List<KryoTypes> V1_TYPES =
-            List.of(registry -> registry.persisted(1000, "test.Made/1", EventV1.class));
+            List.of(registry -> registry.persisted(1000, "test.Event/1", EventV1.class));
     private static final List<KryoTypes> V2_TYPES =
             List.of(registry -> {
-                registry.persisted(1001, "test.Made/2", EventV2.class);
+                registry.persisted(1001, "test.Event/2", EventV2.class);
                 registry.upcast(
-                        "test.Made/1", EventV1.class, old -> new EventV2(old.name(), "nowhere"));
+                        "test.Event/1", EventV1.class, old -> new EventV2(old.name(), "nowhere"));
             });
-    private static final Map<String, ?> V1_SAMPLES = Map.of("test.Made/1", new EventV1("x"));
+    private static final Map<String, ?> V1_SAMPLES = Map.of("test.Event/1", new EventV1("x"));
 
     @TempDir Path directory;
 
@@ -34,34 +34,34 @@ class GoldenFilesTest {
                 .isInstanceOf(AssertionError.class)
                 .hasMessageContaining("-Dgolden.write=true");
         GoldenFiles.check(V1_TYPES, directory, V1_SAMPLES, true);
-        assertThat(directory.resolve("test.Made-1.bin")).exists();
+        assertThat(directory.resolve("test.Event-1.bin")).exists();
         GoldenFiles.check(V1_TYPES, directory, V1_SAMPLES, false);
     }
 
     @Test
     void failsWhenManifestHasNoSample() {
         assertThatThrownBy(() -> GoldenFiles.check(V1_TYPES, directory, Map.of(), true))
-                .hasMessageContaining("test.Made/1: no sample");
+                .hasMessageContaining("test.Event/1: no sample");
     }
 
     @Test
     void neverOverwritesExistingFile() throws Exception {
         GoldenFiles.check(V1_TYPES, directory, V1_SAMPLES, true);
-        var originalBytes = Files.readAllBytes(directory.resolve("test.Made-1.bin"));
-        var changedSamples = Map.of("test.Made/1", new EventV1("other"));
+        var originalBytes = Files.readAllBytes(directory.resolve("test.Event-1.bin"));
+        var changedSamples = Map.of("test.Event/1", new EventV1("other"));
         assertThatThrownBy(() -> GoldenFiles.check(V1_TYPES, directory, changedSamples, true))
-                .hasMessageContaining("the file holds Made[name=x]");
-        assertThat(directory.resolve("test.Made-1.bin")).hasBinaryContent(originalBytes);
+                .hasMessageContaining("the file holds EventV1[name=x]");
+        assertThat(directory.resolve("test.Event-1.bin")).hasBinaryContent(originalBytes);
     }
 
     @Test
     void detectsRecordChangedWithoutNewManifest() throws Exception {
         GoldenFiles.check(V1_TYPES, directory, V1_SAMPLES, true);
         List<KryoTypes> changedTypes =
-                List.of(registry -> registry.persisted(1000, "test.Made/1", EventV2.class));
-        var samples = Map.of("test.Made/1", new EventV2("x", "y"));
+                List.of(registry -> registry.persisted(1000, "test.Event/1", EventV2.class));
+        var samples = Map.of("test.Event/1", new EventV2("x", "y"));
         assertThatThrownBy(() -> GoldenFiles.check(changedTypes, directory, samples, false))
-                .hasMessageContaining("test.Made/1");
+                .hasMessageContaining("test.Event/1");
     }
 
     @Test
@@ -69,8 +69,8 @@ class GoldenFilesTest {
         GoldenFiles.check(V1_TYPES, directory, V1_SAMPLES, true);
         var samples =
                 Map.of(
-                        "test.Made/1", new EventV2("x", "nowhere"),
-                        "test.Made/2", new EventV2("x", "y"));
+                        "test.Event/1", new EventV2("x", "nowhere"),
+                        "test.Event/2", new EventV2("x", "y"));
         GoldenFiles.check(V2_TYPES, directory, samples, true);
         GoldenFiles.check(V2_TYPES, directory, samples, false);
     }
@@ -79,9 +79,9 @@ class GoldenFilesTest {
     void detectsFileWithoutManifest() {
         GoldenFiles.check(V1_TYPES, directory, V1_SAMPLES, true);
         List<KryoTypes> typesWithoutUpcast =
-                List.of(registry -> registry.persisted(1001, "test.Made/2", EventV2.class));
-        var samples = Map.of("test.Made/2", new EventV2("x", "y"));
+                List.of(registry -> registry.persisted(1001, "test.Event/2", EventV2.class));
+        var samples = Map.of("test.Event/2", new EventV2("x", "y"));
         assertThatThrownBy(() -> GoldenFiles.check(typesWithoutUpcast, directory, samples, true))
-                .hasMessageContaining("test.Made-1.bin: no manifest reads this file");
+                .hasMessageContaining("test.Event-1.bin: no manifest reads this file");
     }
 }

@@ -128,7 +128,7 @@ public final class RandomValueGenerator {
             case "java.time.Duration" -> Duration.ofMillis(random.nextInt(5000));
             case "java.util.UUID" -> new UUID(random.nextLong(), random.nextLong());
             case "[B" -> new byte[] {(byte) random.nextInt()};
-            default -> throw new IllegalArgumentException("Teach AnyValue to make a " + rawType);
+            default -> throw new IllegalArgumentException("RandomValueGenerator does not support " + rawType);
         };
     }
 
@@ -182,10 +182,10 @@ public final class RandomValueGenerator {
             } catch (InvocationTargetException _) {
                 // Others may do.
             } catch (ReflectiveOperationException e) {
-                throw new IllegalArgumentException("Expected to make a " + type, e);
+                throw new IllegalArgumentException("Cannot instantiate " + type, e);
             }
         }
         throw new IllegalArgumentException(
-                type + " refuses all that AnyValue makes: teach it what to take");
+                type + " rejected all generated arguments; add valid values to RandomValueGenerator");
     }
 }
